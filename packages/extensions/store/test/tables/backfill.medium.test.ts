@@ -2,7 +2,7 @@ import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { hashRowSchema, mayHaveDefault } from "../../src/data/tables/hash-schema.js";
+import { hashRowSchema } from "../../src/data/tables/hash-schema.js";
 import {
   defineStore,
   missing,
@@ -143,23 +143,6 @@ describe("a new default", () => {
     expect(await run((await elect()).queries.get(0))).toMatchObject({ role: "founder" });
   });
 
-  it("is ruled out only for a field that the schema shows without one", () => {
-    const address = z.object({ city: z.string().default("Bern"), zip: z.string().optional() });
-    const zod = z.object({ address: address.optional(), at: z.date().optional() });
-    const fields = ["address.city", "address.zip", "at"];
-    expect(fields.map((field) => mayHaveDefault(zod, field))).toEqual([true, false, false]);
-    const transformed = zod.transform((row) => row);
-    expect(mayHaveDefault(transformed, "at")).toBe(true);
-    const list = v.array(v.string());
-    const valibot = v.object({ tags: v.optional(list, () => []), links: v.optional(list) });
-    expect(mayHaveDefault(valibot, "tags[]")).toBe(true);
-    expect(mayHaveDefault(valibot, "links[]")).toBe(false);
-    const opaque = {
-      "~standard": { version: 1, validate: (value: unknown) => ({ value }) },
-    } as const;
-    expect(mayHaveDefault(opaque, "at")).toBe(true);
-  });
-
   it("changes the hash of a schema whose field was optional", () => {
     const hash = (role: v.GenericSchema) => hashRowSchema(v.object({ role }));
     expect(hash(v.optional(v.string(), "user"))).not.toBe(hash(v.optional(v.string())));
@@ -274,6 +257,7 @@ describe("an index on a new default", () => {
       { name: "b" },
       z.union([variant("a", withRole.shape.role), variant("b", z.string().default("guest"))]),
     ],
+    ["have null in a partial object", { role: null }, nullable.partial()],
     [
       "a transform leaves null",
       { role: null },

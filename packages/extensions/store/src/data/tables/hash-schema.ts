@@ -1,6 +1,5 @@
 import { hash } from "node:crypto";
-import { isDeepStrictEqual } from "node:util";
-import { isObject, objectOrEmpty } from "@octopii/common";
+import { objectOrEmpty } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 
 type HashSchema = (schema: StandardSchema | undefined) => string;
@@ -31,47 +30,6 @@ export const hashRowSchema: HashSchema = hashOnce(
 /** Whether a schema shows nothing but its function, so that its hash never changes. */
 export const isOpaque = (schema: StandardSchema): boolean =>
   !("jsonSchema" in schema["~standard"]) && Object.keys(schema).length <= 1;
-
-const defaultedFields = new WeakMap<StandardSchema, Map<string, boolean>>();
-
-/** Whether a schema may fill an indexed field. False only if its structure shows no default. */
-export function mayHaveDefault(schema: StandardSchema, field: string): boolean {
-  const known = defaultedFields.getOrInsertComputed(schema, () => new Map());
-  return known.getOrInsertComputed(field, () => {
-    const names = field.replace("[]", "").split(".");
-    try {
-      const { entries, ...rest } = objectOrEmpty(schema);
-      // Valibot has no JSON Schema, but its schemas are plain data.
-      if (isObject(entries))
-        return /default|fallback|transform|lazy/.test(
-          stringify([rest, entries[names[0] as string]], true),
-        );
-      const [input, output] = ["input", "output"].map((side) =>
-        listRequired(toJsonSchema(schema, side), names),
-      );
-      // A field with a default is optional in the input, and required in the output.
-      return input?.length === 0 || !isDeepStrictEqual(input, output);
-    } catch {
-      return true;
-    }
-  });
-}
-
-/**
- * Returns whether each property of a JSON Schema with one of these names is required. One with the
- * default null always counts as required, because that default moves no entry of an index.
- */
-function listRequired(jsonSchema: unknown, names: readonly string[]): boolean[] {
-  const found: boolean[] = [];
-  JSON.stringify(jsonSchema, (_key, part) => {
-    for (const name of names) {
-      const property = part?.properties?.[name];
-      if (property) found.push(property.default === null || part.required?.includes(name) === true);
-    }
-    return part;
-  });
-  return found;
-}
 
 /** @throws if the library cannot produce Standard JSON Schema. */
 function toJsonSchema(schema: StandardSchema, side: string): unknown {

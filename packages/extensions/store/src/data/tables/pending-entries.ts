@@ -3,7 +3,6 @@ import { createTooLargeError, StoreError } from "../../definition/errors.js";
 import { endOfKeys } from "../encoding/keys.js";
 import type { StoredIndex } from "../machine/catalog.js";
 import { awaitRow, type FilledRow, fillDefaults, getBackfill } from "./defaults.js";
-import { mayHaveDefault } from "./hash-schema.js";
 import {
   encodeValues,
   formatRowKey,
@@ -13,6 +12,7 @@ import {
   listEntries,
   toRowKey,
 } from "./index-entries.js";
+import { mayHaveDefault } from "./may-have-default.js";
 import type { RowAccess, RowTarget } from "./row-access.js";
 
 // An index lists a row that lacks a new default under a missing value, until a backfill writes the
