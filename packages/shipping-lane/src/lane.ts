@@ -15,6 +15,7 @@ import {
 } from "@octopii/common";
 import type { Connection, PeerIdentity, Stream } from "@octopii/interfaces";
 import { anchorPath, resolvePath } from "@octopii/system";
+import { copySendOptions, fetchRules, sendRules } from "./call-rules.js";
 import {
   type LaneConnection,
   type ResolvedDependencies,
@@ -25,12 +26,9 @@ import { createClosedError, LaneError } from "./errors.js";
 import { guardCallback, type LaneContext, withSignal } from "./lane-context.js";
 import { checkMetadata, checkName } from "./name.js";
 import {
-  copySendOptions,
-  fetchRules,
   resolveShippingLaneOptions,
   type ShippingLaneConfig,
   type ShippingLaneOptions,
-  sendRules,
 } from "./options.js";
 import { failureNumbers, toFailureNumber } from "./protocol/failure-codes.js";
 import { fetchProtocol, laneProtocol } from "./protocol/frame-format.js";

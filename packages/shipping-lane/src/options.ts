@@ -1,19 +1,5 @@
-import {
-  aFunction,
-  anObject,
-  aSignal,
-  aString,
-  boolean,
-  integer,
-  maxTimerMs,
-  type OptionTable,
-  optional,
-  type Rules,
-  resolveOptions,
-  rule,
-} from "@octopii/common";
+import { integer, maxTimerMs, type OptionTable, optional, resolveOptions } from "@octopii/common";
 import { maxChunkBytes } from "./protocol/frame-format.js";
-import type { FetchOptions, ReceiveOptions, SaveOptions, SendOptions } from "./transfer.js";
 
 /** Options of `createShippingLane`. Every limit is finite, and `undefined` selects the default. */
 export interface ShippingLaneOptions {
@@ -106,43 +92,3 @@ const table: OptionTable<ShippingLaneConfig> = {
 export function resolveShippingLaneOptions(options: ShippingLaneOptions = {}): ShippingLaneConfig {
   return resolveOptions("shipping lane", table, options);
 }
-
-// The options of each call.
-export const sendRules: Rules<SendOptions> = {
-  name: aString,
-  metadata: anObject,
-  signal: aSignal,
-  onProgress: aFunction,
-  noProgressTimeoutMs: integer(1),
-  maxBytesPerSecond: integer(0),
-};
-
-/** A transfer reads its options only once it has a slot, when the caller may have reused them. */
-export const copySendOptions = (options: SendOptions): SendOptions => ({
-  ...options,
-  metadata: { ...options.metadata },
-});
-
-export const receiveRules: Rules<ReceiveOptions> = {
-  maxBytes: integer(0),
-  checksum: rule(
-    "a SHA-256 of 64 hexadecimal digits",
-    (value) => typeof value === "string" && /^[0-9a-f]{64}$/i.test(value),
-  ),
-  signal: aSignal,
-  onProgress: aFunction,
-};
-export const saveRules: Rules<SaveOptions> = {
-  ...receiveRules,
-  replace: boolean,
-  recursive: boolean,
-  links: boolean,
-  maxPermissions: integer(0, 0o777),
-};
-
-export const fetchRules: Rules<FetchOptions> = {
-  ...receiveRules,
-  replace: boolean,
-  maxPermissions: integer(0, 0o777),
-  noProgressTimeoutMs: integer(1),
-};

@@ -2,10 +2,10 @@ import { createHash } from "node:crypto";
 import { aPath, checkArgument, checkOptions, onAbort, transferWindowBytes } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import { anchorPath } from "@octopii/system";
+import { receiveRules, saveRules } from "../call-rules.js";
 import { createDirectoryError, createTooLargeError, LaneError, withDetails } from "../errors.js";
 import { guardCallback, type LaneContext } from "../lane-context.js";
 import { runsOnWindows } from "../name.js";
-import { receiveRules, saveRules } from "../options.js";
 import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
 import {
   computeDigest,

@@ -1,11 +1,11 @@
 import { aPath, checkArgument, checkOptions } from "@octopii/common";
 import type { Stream } from "@octopii/interfaces";
 import { anchorPath } from "@octopii/system";
+import { sendRules } from "../call-rules.js";
 import type { LaneConnection } from "../dependencies.js";
 import { getSystemCode, isLaneError, LaneError, withDetails } from "../errors.js";
 import { type LaneContext, withSignal } from "../lane-context.js";
 import { findNameProblem, runsOnWindows } from "../name.js";
-import { sendRules } from "../options.js";
 import { maxResponseBytes } from "../protocol/frame-format.js";
 import { decodeRequest, encodeCount } from "../protocol/frames.js";
 import { HandledStream } from "../stream/handled-stream.js";
