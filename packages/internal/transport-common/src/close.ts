@@ -22,24 +22,6 @@ export const transportCodes = {
   peerRefused: 0x1_0000_0008,
 } as const;
 
-/** Closes that either transport can initiate. */
-export const closes: Readonly<
-  Record<"transportClosed" | "dialAborted" | "idleTimeout" | "handshakeTimeout", ConnectionClose>
-> = {
-  transportClosed: {
-    by: "local",
-    code: transportCodes.transportClosed,
-    reason: "transport closed",
-  },
-  dialAborted: { by: "local", code: transportCodes.transportClosed, reason: "dial aborted" },
-  idleTimeout: { by: "timeout", code: transportCodes.idleTimeout, reason: "idle timeout" },
-  handshakeTimeout: {
-    by: "timeout",
-    code: transportCodes.idleTimeout,
-    reason: "handshake timeout",
-  },
-};
-
 /** The largest code available to applications. */
 export const maxApplicationCode: number = 2 ** 32 - 1;
 

@@ -7,8 +7,9 @@ import type {
   Timer,
 } from "@octopii/interfaces";
 import type { BaseConnection } from "./base-connection.js";
-import { closes, transportCodes } from "./close.js";
+import { transportCodes } from "./close.js";
 import type { TransportContext } from "./context.js";
+import { closes } from "./standard-closes.js";
 
 /**
  * One call of `connect()`. It settles when a connection opens or fails, the timeout expires, the

@@ -19,7 +19,6 @@ export { BaseStreamTable, getStreamKind, type StreamKind } from "./base-stream-t
 export { BaseTransport, isWildcard, parseSocketAddress } from "./base-transport.js";
 export { callIdentify } from "./call-identify.js";
 export {
-  closes,
   maxApplicationCode,
   maxReasonBytes,
   toRemoteClose,
@@ -44,4 +43,5 @@ export {
 } from "./multiplexer/framed-streams.js";
 export { resolveTransportOptions, sharedTable } from "./options.js";
 export { SendQueue } from "./send-queue.js";
+export { closes } from "./standard-closes.js";
 export { StreamBacklog } from "./stream-backlog.js";
