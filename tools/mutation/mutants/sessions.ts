@@ -80,7 +80,8 @@ export const sessionMutants: MutantsByFile = {
   "packages/core/src/protocol/session.ts": [
     {
       name: "move a command that may have run to another session",
-      patches: [{ find: "if (call.mayHaveRun) throw error;", replace: "" }],
+      // `SessionCall.begin` asserts the same rule, so deleting the check would only fail the call.
+      patches: [{ find: "if (call.mayHaveRun) throw error;", replace: "call.mayHaveRun = false;" }],
       tests: ["protocol/session-rules"],
     },
     {
@@ -100,7 +101,8 @@ export const sessionMutants: MutantsByFile = {
     },
     {
       name: "resend a typed command in another session",
-      patches: [{ find: "if (call.mayHaveRun) throw error;", replace: "" }],
+      // `SessionCall.begin` asserts the same rule, so deleting the check would only fail the call.
+      patches: [{ find: "if (call.mayHaveRun) throw error;", replace: "call.mayHaveRun = false;" }],
       profile: "deploys-typed",
     },
     {
