@@ -79,8 +79,7 @@ function listLongParts(directory: string): Part[] {
     ...listLongModeParts(directory),
     { ...createVitestPart(directory, "without-quic", testsWithoutQuic), env: withoutQuic },
     createVitestPart(directory, "frameworks", ["--project=long", "frameworks.long"]),
-    // Both files build the working tree, so they must not run together.
-    createVitestPart(directory, "upgrade", ["--project=long", "--maxWorkers=1", "compatibility/"]),
+    createVitestPart(directory, "upgrade", ["--project=long", "compatibility/"]),
     createVitestPart(directory, "model", ["--project=long", "tools/model/"]),
     createVitestPart(directory, "slow-links", ["--project=long", "slow-links.long"]),
     // A hosted runner lacks the disk space for the full size.
