@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { openWalrus } from "../src/index.js";
 import { ChangeNotifier } from "../src/read/change-notifier.js";
+import { batchLimits } from "../src/read/log-reader.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const jobs = (count: number) => ({ topic: "a", append: Array(count).fill(Buffer.from("7")) });
@@ -19,7 +20,9 @@ async function begin(count = 10) {
 
 describe("entries()", () => {
   test("yields every unacknowledged entry, beyond one batch, and ends", async () => {
-    const { cursor } = await begin(3_000);
+    // Each ack is a write, and `CrashDisk` copies the file for each, so stay close to one batch.
+    const count = batchLimits.maxEntries + 50;
+    const { cursor } = await begin(count);
     const acks: Promise<void>[] = [];
     for await (const { index, payload } of cursor.entries()) {
       expect(payload.toString()).toBe("7");
@@ -28,7 +31,7 @@ describe("entries()", () => {
     await Promise.all(acks);
     const left: number[] = [];
     for await (const { index } of cursor.entries()) left.push(index);
-    expect([acks.length, left]).toEqual([2_999, [5]]);
+    expect([acks.length, left]).toEqual([count - 1, [5]]);
   });
 
   test("throws if the log closes before the end", async () => {
