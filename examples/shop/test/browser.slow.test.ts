@@ -56,7 +56,11 @@ async function expectOnScreen(page: Page, ...selectors: string[]): Promise<void>
   const { width = 0, height = 0 } = page.viewportSize() ?? {};
   expect(await page.evaluate("document.documentElement.scrollWidth")).toBeLessThanOrEqual(width);
   for (const selector of selectors) {
-    const box = (await page.locator(selector).boundingBox()) ?? expect.fail(`No ${selector}.`);
+    // Each update replaces the rows of orders, so one script must both find and measure a row.
+    const box = await page.evaluate<Record<"x" | "y" | "width" | "height", number> | undefined>(
+      `document.querySelector(${JSON.stringify(selector)})?.getBoundingClientRect().toJSON()`,
+    );
+    if (!box?.width || !box.height) expect.fail(`${selector} is missing or hidden.`);
     expect(Math.min(box.x, box.y), selector).toBeGreaterThanOrEqual(0);
     expect(box.x + box.width, selector).toBeLessThanOrEqual(width);
     expect(box.y + box.height, selector).toBeLessThanOrEqual(height);
