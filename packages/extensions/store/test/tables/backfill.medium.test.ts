@@ -1,8 +1,10 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
+import { type } from "arktype";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { hashRowSchema } from "../../src/data/tables/hash-schema.js";
+import { z as z3 } from "zod/v3";
+import { hashRowSchema, hashSchema } from "../../src/data/tables/hash-schema.js";
 import {
   defineStore,
   missing,
@@ -149,6 +151,65 @@ describe("a new default", () => {
     const role = z.string().optional();
     const transformed = z.object({ role: role.transform((one) => one ?? "user") });
     expect(hashRowSchema(transformed)).not.toBe(hashRowSchema(z.object({ role })));
+  });
+});
+
+describe("a new default that JSON Schema does not show", () => {
+  const keep = <Value>(value: Value) => value;
+  const addRole = <Value>(row: Value) => ({ role: "user", ...row });
+  const declare = (schema: StandardSchema) => table<Row>(schema as never).index("role", ["role"]);
+  const zod = z.object({ name: z.string(), role: z.string().optional() });
+  const zodRole = zod.extend({ role: z.string().default("user") });
+  const zod3 = z3.object({ name: z3.string() }).passthrough();
+  const zod3Role = zod3.extend({ role: z3.string().default("user") });
+  const valibot = v.object({ name: v.string() });
+  const valibotRole = v.object({ name: v.string(), role: v.optional(v.string(), "user") });
+  const ark = type({ name: "string", "role?": "string" });
+
+  it.each<[string, StandardSchema, StandardSchema]>([
+    ["Zod 3's fields", zod3, zod3Role],
+    ["Zod 3's lazy", z3.lazy(() => zod3), z3.lazy(() => zod3Role)],
+    ["Zod 3's transform", zod3, zod3.transform(addRole)],
+    ["Zod's overwrite", zod, zod.overwrite(addRole)],
+    ["Zod's preprocess", zod, z.preprocess(addRole, zod)],
+    ["Zod's pipe", zod.pipe(zod).transform(keep), zod.pipe(zodRole).transform(keep)],
+    ["Valibot's lazy", v.lazy(() => valibot), v.lazy(() => valibotRole)],
+    ["ArkType's morph", ark, ark.pipe(addRole)],
+  ])("reaches old rows and their index without a new release: %s", async (_, before, after) => {
+    const { deploy, run, leader } = await start(createRows(20), declare(before));
+    expect(await deploy(declare(after), 1, [1, 2, 3])).toEqual(createRows(20).map(addRole));
+    expect(await run(leader().queries.count("user"))).toBe(20);
+  });
+
+  it("changes the hash in a Map, as a fallback, and in the second use of a part", () => {
+    const role = z3.string().default("user");
+    const pairs: [StandardSchema, StandardSchema][] = [
+      [z.map(z.string(), zod), z.map(z.string(), zodRole)],
+      [v.object({ a: v.string() }), v.object({ a: v.fallback(v.string(), () => "user") })],
+      [z3.object({ a: role }), z3.object({ a: role, b: role })],
+      [z3.object({ default: zod3 }), z3.object({ default: zod3Role })],
+    ];
+    for (const [before, after] of pairs)
+      expect(hashRowSchema(after)).not.toBe(hashRowSchema(before));
+  });
+
+  it("leaves the hash the same after a use, with another bound, and in another bundle", () => {
+    const create = (max: number, change: typeof keep) =>
+      z3.object({ at: z3.date().max(new Date(max)) }).transform(change);
+    const used = create(1, keep);
+    used.parse({ at: new Date(0) });
+    expect(hashRowSchema(used)).toBe(hashRowSchema(create(2, (other) => other)));
+  });
+
+  it("keeps the hash of an input that 7c2178c4 stored with its jobs", () => {
+    expect(hashSchema(z3.object({ name: z3.string() }))).toBe("44a13bdc1628cd11");
+  });
+
+  it("is found beside a schema that never ends, or that needs its input", () => {
+    const tree = (): v.GenericSchema => v.object({ a: v.lazy(tree), b: v.lazy(() => tree()) });
+    const picky = v.lazy((input) => ("name" in (input as object) ? valibot : v.null()));
+    const hash = (last: v.GenericSchema) => hashRowSchema(v.object({ tree: tree(), picky, last }));
+    expect(hash(valibotRole)).not.toBe(hash(valibot));
   });
 });
 

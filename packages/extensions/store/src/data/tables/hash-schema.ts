@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import { objectOrEmpty } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
+import { listFillers } from "./list-fillers.js";
 
 type HashSchema = (schema: StandardSchema | undefined) => string;
 
@@ -15,16 +16,20 @@ function hashOnce(describe: (schema: StandardSchema) => string): HashSchema {
 
 /**
  * Returns a hash of a schema's structure, or "" without a schema. It leaves out functions, such as
- * refinements, so that it is the same in every bundle.
+ * refinements, so that it is the same in every bundle. Jobs store it, so it must not change.
  */
 export const hashSchema: HashSchema = hashOnce(describeSchema);
 
 /**
  * Like {@link hashSchema}, for a table. It also changes if an optional field gets a default, which
- * some libraries show only in the output's structure, or in a property that was undefined.
+ * some libraries show only in the output's structure, in a property that was undefined, or in a
+ * part that they do not describe.
  */
 export const hashRowSchema: HashSchema = hashOnce(
-  (schema) => describeSchema(schema, "input", true) + describeSchema(schema, "output", true),
+  (schema) =>
+    describeSchema(schema, "input", true) +
+    describeSchema(schema, "output", true) +
+    listFillers(schema).join(),
 );
 
 /** Whether a schema shows nothing but its function, so that its hash never changes. */
@@ -42,10 +47,10 @@ function toJsonSchema(schema: StandardSchema, side: string): unknown {
 }
 
 /** Uses Standard JSON Schema if the library has it, and otherwise the schema's own properties. */
-function describeSchema(schema: StandardSchema, side = "input", omitsUndefined = false): string {
+function describeSchema(schema: StandardSchema, side = "input", isForRows = false): string {
   for (const describe of [() => toJsonSchema(schema, side), () => ({ ...schema })]) {
     try {
-      return stringify(describe(), omitsUndefined);
+      return stringify(describe(), isForRows);
     } catch {
       // The library cannot describe this schema.
     }
@@ -53,11 +58,12 @@ function describeSchema(schema: StandardSchema, side = "input", omitsUndefined =
   return "";
 }
 
-function stringify(root: unknown, omitsUndefined: boolean): string {
+function stringify(root: unknown, isForRows: boolean): string {
   const seen = new Map<unknown, number>();
   const fieldLists = new Set<unknown>();
   return JSON.stringify(root, function (this: unknown, key, value) {
-    if (value === undefined && omitsUndefined) return undefined;
+    // Zod fills its caches at a schema's first use.
+    if (isForRows && (value === undefined || key.startsWith("_cached"))) return undefined;
     // In a list of fields, a key is the name of an application's field, which may be "default".
     const isKeyword = !fieldLists.has(this);
     if (isKeyword && ["properties", "entries", "shape"].includes(key)) fieldLists.add(value);
