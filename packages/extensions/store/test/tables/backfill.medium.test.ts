@@ -193,6 +193,31 @@ describe("a new default that JSON Schema does not show", () => {
       expect(hashRowSchema(after)).not.toBe(hashRowSchema(before));
   });
 
+  it.each(["_cached", "_cachedTotal", "~draft", "_zod", "_def", "type"])(
+    "changes the hash in and beside a field named %s",
+    (name) => {
+      const hashAll = (hasRole: boolean) => {
+        const [four, three] = hasRole ? [zodRole, zod3Role] : [zod, zod3];
+        return [
+          z.object({ [name]: four }),
+          z.object({ [name]: z.string(), map: z.map(z.string(), four) }),
+          z3.object({ [name]: three }),
+          z3.object({ [name]: z3.string(), other: three }),
+          v.object({ [name]: hasRole ? valibotRole : valibot }),
+        ].map(hashRowSchema);
+      };
+      const before = hashAll(false);
+      for (const [at, after] of hashAll(true).entries()) expect(after).not.toBe(before[at]);
+    },
+  );
+
+  it("changes the hash behind a part that is used thousands of times", () => {
+    let shared: z3.ZodTypeAny = zod3;
+    for (let level = 0; level < 14; level++) shared = z3.object({ a: shared, b: shared });
+    const hash = (last: z3.ZodTypeAny) => hashRowSchema(z3.object({ shared, last }));
+    expect(hash(zod3Role)).not.toBe(hash(zod3));
+  });
+
   it("leaves the hash the same after a use, with another bound, and in another bundle", () => {
     const create = (max: number, change: typeof keep) =>
       z3.object({ at: z3.date().max(new Date(max)) }).transform(change);
@@ -210,6 +235,7 @@ describe("a new default that JSON Schema does not show", () => {
     const picky = v.lazy((input) => ("name" in (input as object) ? valibot : v.null()));
     const hash = (last: v.GenericSchema) => hashRowSchema(v.object({ tree: tree(), picky, last }));
     expect(hash(valibotRole)).not.toBe(hash(valibot));
+    expect(hash(v.lazy(() => valibotRole))).not.toBe(hash(v.lazy(() => valibot)));
   });
 });
 

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { objectOrEmpty } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import { listFillers } from "./list-fillers.js";
+import { cacheKeys, listFillers } from "./list-fillers.js";
 
 type HashSchema = (schema: StandardSchema | undefined) => string;
 
@@ -62,10 +62,11 @@ function stringify(root: unknown, isForRows: boolean): string {
   const seen = new Map<unknown, number>();
   const fieldLists = new Set<unknown>();
   return JSON.stringify(root, function (this: unknown, key, value) {
-    // Zod fills its caches at a schema's first use.
-    if (isForRows && (value === undefined || key.startsWith("_cached"))) return undefined;
+    // Valibot has `default: undefined` without a default, which must not count as one below.
+    if (isForRows && value === undefined) return undefined;
     // In a list of fields, a key is the name of an application's field, which may be "default".
     const isKeyword = !fieldLists.has(this);
+    if (isForRows && isKeyword && cacheKeys.includes(key)) return undefined;
     if (isKeyword && ["properties", "entries", "shape"].includes(key)) fieldLists.add(value);
     // Leave default values out of the hash. One that is the current time or a random ID
     // would give the same code a different hash in each process.
