@@ -57,10 +57,13 @@ async function expectOnScreen(page: Page, ...selectors: string[]): Promise<void>
   expect(await page.evaluate("document.documentElement.scrollWidth")).toBeLessThanOrEqual(width);
   for (const selector of selectors) {
     // Each update replaces the rows of orders, so one script must both find and measure a row.
-    const box = await page.evaluate<Record<"x" | "y" | "width" | "height", number> | undefined>(
-      `document.querySelector(${JSON.stringify(selector)})?.getBoundingClientRect().toJSON()`,
+    const boxes = await page.evaluate<Record<"x" | "y" | "width" | "height", number>[]>(
+      `[...document.querySelectorAll(${JSON.stringify(selector)})]
+        .map((element) => element.getBoundingClientRect().toJSON())`,
     );
-    if (!box?.width || !box.height) expect.fail(`${selector} is missing or hidden.`);
+    expect(boxes, selector).toHaveLength(1);
+    const [box] = boxes;
+    if (!box?.width || !box.height) expect.fail(`${selector} is hidden.`);
     expect(Math.min(box.x, box.y), selector).toBeGreaterThanOrEqual(0);
     expect(box.x + box.width, selector).toBeLessThanOrEqual(width);
     expect(box.y + box.height, selector).toBeLessThanOrEqual(height);
