@@ -157,12 +157,12 @@ it("keeps a log through a crash at any file operation of its first ack record", 
   expect([...versions]).toEqual([2, 3]);
 });
 
-// 7c2178c4 reads only format 1, and would restore a state without the newer kinds of entries.
+// Otherwise an older release would restore a state without the newer kinds of entries.
 it("raises the format of a backup's log objects with the cluster's version", () =>
   simulate(async (world) => {
     const recorded = readFixture("7c2178c4/hand-written-node-with-directory");
     let process = spawn(world, 1, new Map([...recorded, ...unpackMessages(recorded)]));
-    for (const maxClusterVersion of [1, 2]) {
+    for (const maxClusterVersion of [1, 2, 3]) {
       process = process.restart();
       const stateMachine = handWrittenTable.create();
       const node = await startNode(

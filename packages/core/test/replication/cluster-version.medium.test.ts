@@ -1,3 +1,4 @@
+import { latestClusterVersion } from "@octopii/raft-server/internal";
 import {
   createCluster,
   getAddress,
@@ -9,7 +10,7 @@ import { expect, it } from "vitest";
 import { Rejection, restoreBackup, type StateMachine } from "../../src/index.js";
 
 const older = { maxClusterVersion: 1 };
-const newer = { maxClusterVersion: 2 };
+const newer = { maxClusterVersion: latestClusterVersion };
 const accepted = Uint8Array.of(1, 0);
 const rejected = Uint8Array.of(10, 1);
 const poison = Uint8Array.of(100, 2);
@@ -50,7 +51,7 @@ function createTotal(batch: object = {}): StateMachine {
 const listVersions = ({ nodes }: TestCluster) => nodes.map((node) => node.status().clusterVersion);
 
 const waitForVersion = (cluster: TestCluster) =>
-  cluster.world.runUntil(() => listVersions(cluster).every((version) => version === 2));
+  cluster.world.runUntil(() => listVersions(cluster).every((version) => version === latestClusterVersion));
 
 async function readTotals({ run, nodes }: TestCluster) {
   const results = await run(Promise.all(nodes.map((node) => node.query(new Uint8Array()))));
@@ -70,7 +71,7 @@ it("creates a cluster at the newest version, whose first rejection keeps nothing
   const cluster = await startCluster(createTotal);
   await propose(cluster, rejected, accepted, rejected, accepted);
   expect(await readTotals(cluster)).toEqual([2, 2, 2]);
-  expect(listVersions(cluster)).toEqual([2, 2, 2]);
+  expect(listVersions(cluster)).toEqual([3, 3, 3]);
   await cluster.world.runFor(2_000);
   expect(cluster.leader().status().lastIndex).toBe(6);
 });
@@ -109,7 +110,7 @@ it("refuses an older release on its own directory, on an empty one, and as a new
   await upgrade(cluster, 1, 2, 3);
   await waitForVersion(cluster);
   await expect(cluster.startNode(3)).rejects.toThrow(
-    "belongs to a cluster of version 2, but this release supports version 1",
+    "belongs to a cluster of version 3, but this release supports version 1",
   );
 
   cluster.wipe(3);
@@ -146,7 +147,7 @@ it("replays each entry under its own version, in a restart, a skip and a refill"
   await propose(cluster, rejected);
   await upgrade(cluster, 1, 2, 3);
   expect(await readTotals(cluster)).toEqual([12, 12, 12]);
-  expect(listVersions(cluster)).toEqual([2, 2, 2]);
+  expect(listVersions(cluster)).toEqual([3, 3, 3]);
 });
 
 it("restores the backup of an older cluster at the newest version", async () => {
@@ -158,7 +159,7 @@ it("restores the backup of an older cluster at the newest version", async () => 
   await source.run(restoreBackup("/backup", options, { fileSystem, clock, scheduler, random }));
 
   const node = await source.startNode(1, { options, dependencies: newer });
-  expect(node.status().clusterVersion).toBe(2);
+  expect(node.status().clusterVersion).toBe(3);
   await propose(source, rejected);
   expect(await readTotals(source)).toEqual([10]);
 });

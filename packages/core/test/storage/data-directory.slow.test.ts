@@ -141,7 +141,7 @@ describe("the CA recorded in a data directory", () => {
     await harness.startWriteAndClose(a);
     expect(harness.recorded).toMatchObject({
       format: 3,
-      clusterVersion: 2,
+      clusterVersion: 3,
       cluster: "dev",
       nodeId: 1,
       authorities: [fingerprint],

@@ -7,8 +7,9 @@ import { decodeConfigurationChange, readInitialVersion } from "@octopii/raft/int
  * - 1: a cluster whose log records no version.
  * - 2: a `Rejection` rolls back to the savepoint of its command. Sessions order their commands
  *   and expire their results, and typed commands take idempotency keys.
+ * - 3: small files travel in their log entry and share packs. Uploads, and Temporal values.
  */
-export const latestClusterVersion = 2;
+export const latestClusterVersion = 3;
 
 /**
  * Encodes the context of the membership change that raises the version. Every other context starts
