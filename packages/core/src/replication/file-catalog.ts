@@ -7,6 +7,7 @@ import {
   writeU64,
 } from "@octopii/common";
 import type { Index } from "@octopii/raft";
+import { BTreeEx } from "sorted-btree/extended/index.js";
 import {
   type FileEntry,
   type FileRecord,
@@ -32,7 +33,12 @@ export interface CatalogView {
   readonly index: Index;
   readonly staged: readonly FileRecord[];
   /** Sorted by name. */
-  readonly published: readonly FileRecord[];
+  readonly published: Iterable<FileRecord>;
+}
+
+function compareNames(a: string, b: string): number {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
 }
 
 /**
@@ -50,12 +56,13 @@ export class FileCatalog {
   #byId = new Map<string, FileRecord>();
   /** By tag, so that a resent `stage` finds its first attempt. */
   #staged = new Map<string, FileRecord>();
-  #published: FileRecord[] = [];
+  /** By name. A clone shares the nodes of the tree, so a view costs nothing for each file. */
+  #published = new BTreeEx<string, FileRecord>(undefined, compareNames);
   readonly #listeners = new Set<(change: CatalogChange) => void>();
 
   /** The number of published files. */
   get count(): number {
-    return this.#published.length;
+    return this.#published.size;
   }
 
   /** Returns a staged or published file. */
@@ -65,8 +72,7 @@ export class FileCatalog {
 
   /** Returns the published file with this name. */
   find(name: string): FileRecord | undefined {
-    const file = this.#published[this.#search(name)];
-    return file?.name === name ? file : undefined;
+    return this.#published.get(name);
   }
 
   isStaged(id: string): boolean {
@@ -83,12 +89,23 @@ export class FileCatalog {
   }
 
   list(prefix: string, after: string, limit: number): FileRecord[] {
-    const start = this.#search(after < prefix ? prefix : `${after}\0`);
-    return this.#published.slice(start, start + limit).filter((one) => one.name.startsWith(prefix));
+    const files: FileRecord[] = [];
+    for (const [name, file] of this.#published.entries(after < prefix ? prefix : `${after}\0`)) {
+      if (files.length >= limit || !name.startsWith(prefix)) break;
+      files.push(file);
+    }
+    return files;
+  }
+
+  /** Returns all published files, sorted by name. */
+  listPublished(): FileRecord[] {
+    return this.#published.valuesArray();
   }
 
   view(): CatalogView {
-    return { index: this.index, staged: this.listStaged(), published: this.#published.slice() };
+    const tree = this.#published.clone();
+    const published = { [Symbol.iterator]: () => tree.values() };
+    return { index: this.index, staged: this.listStaged(), published };
   }
 
   /** The listener runs while entries are applied, and must not throw. */
@@ -112,7 +129,7 @@ export class FileCatalog {
     if (isStaged !== (entry.type === "drop")) return "";
     if (isStaged) this.#staged.delete(getTag(file.id));
     else {
-      this.#published.splice(this.#search(file.name), 1);
+      this.#published.delete(file.name);
       this.bytes -= file.size;
     }
     this.#forget(file, entry.tag);
@@ -138,7 +155,7 @@ export class FileCatalog {
       this.#forget(file);
       return "exists";
     }
-    this.#published.splice(this.#search(file.name), old === undefined ? 0 : 1, file);
+    this.#published.set(file.name, file);
     this.bytes += file.size - (old?.size ?? 0);
     if (old !== undefined) this.#forget(old);
     this.#emit({ type: "published", file });
@@ -154,30 +171,30 @@ export class FileCatalog {
     for (const listener of this.#listeners) listener(change);
   }
 
-  /** Returns the position of the first published file whose name is not below `name`. */
-  #search(name: string): number {
-    let low = 0;
-    for (let high = this.#published.length; low < high;) {
-      const middle = (low + high) >>> 1;
-      if ((this.#published[middle] as FileRecord).name < name) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
-
-  /** Reads the output of {@link encodeCatalog}, which may be empty. */
+  /**
+   * Reads the output of {@link encodeCatalog}, which may be empty. It indexes each chunk as it
+   * arrives, because a million files at once would block the event loop for seconds.
+   */
   async restore(reader: ChunkReader): Promise<void> {
     if ((await reader.peek()) !== sectionMarker) return;
     const index = readU64(await reader.expect(9), 1);
-    const staged = await readRecords(reader);
-    const published = await readRecords(reader);
+    const next = new FileCatalog();
+    await readList<FileRecord>(reader, (file) => {
+      next.#staged.set(getTag(file.id), file);
+      next.#byId.set(file.id, file);
+    });
+    await readList<FileRecord>(reader, (file) => {
+      if (index <= this.index) return;
+      next.#published.set(file.name, file);
+      next.#byId.set(file.id, file);
+      next.bytes += file.size;
+    });
     if (index <= this.index) return;
     this.index = index;
-    this.#staged = new Map(staged.map((file) => [getTag(file.id), file]));
-    this.#published = published;
-    this.#byId = new Map();
-    for (const file of [...staged, ...published]) this.#byId.set(file.id, file);
-    this.bytes = published.reduce((sum, { size }) => sum + size, 0);
+    this.bytes = next.bytes;
+    this.#staged = next.#staged;
+    this.#published = next.#published;
+    this.#byId = next.#byId;
     this.#emit({ type: "restored" });
   }
 }
@@ -192,22 +209,26 @@ export function* encodeCatalog({ index, staged, published }: CatalogView): Gener
   header[0] = sectionMarker;
   writeU64(header, 1, index);
   yield header;
-  for (const files of [staged, published]) {
-    for (let at = 0; at < files.length; at += recordsPerChunk)
-      yield encodeRecords(files.slice(at, at + recordsPerChunk));
-    yield encodeRecords([]);
-  }
+  yield* encodeList(staged);
+  yield* encodeList(published);
 }
 
-const encodeRecords = (files: readonly FileRecord[]): Uint8Array =>
-  concatBytes(addLengthPrefix([Buffer.from(JSON.stringify(files))]));
+function* encodeList(items: Iterable<unknown>): Generator<Uint8Array> {
+  const chunk: unknown[] = [];
+  for (const item of items)
+    if (chunk.push(item) === recordsPerChunk) yield encodeChunk(chunk.splice(0));
+  if (chunk.length > 0) yield encodeChunk(chunk);
+  yield encodeChunk([]);
+}
 
-async function readRecords(reader: ChunkReader): Promise<FileRecord[]> {
-  const files: FileRecord[] = [];
+const encodeChunk = (items: readonly unknown[]): Uint8Array =>
+  concatBytes(addLengthPrefix([Buffer.from(JSON.stringify(items))]));
+
+async function readList<Item>(reader: ChunkReader, onItem: (item: Item) => void): Promise<void> {
   for (;;) {
     const bytes = await reader.expect(readU32(await reader.expect(4), 0));
-    const some = JSON.parse(new TextDecoder().decode(bytes)) as FileRecord[];
-    if (some.length === 0) return files;
-    files.push(...some);
+    const items = JSON.parse(new TextDecoder().decode(bytes)) as Item[];
+    if (items.length === 0) return;
+    for (const item of items) onItem(item);
   }
 }

@@ -70,7 +70,7 @@ interface FileCatalog {
   readonly index: number;
   readonly count: number;
   get(id: string): FileContent | undefined;
-  view(): Record<"staged" | "published", readonly FileContent[]>;
+  view(): Record<"staged" | "published", Iterable<FileContent>>;
 }
 
 /** What a continuous backup may use of a started node. */

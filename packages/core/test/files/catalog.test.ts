@@ -38,7 +38,7 @@ it("lets no resent entry affect a later put", () => {
   apply({ type: "delete", id: second });
   expect(publish(second)).toBe(second);
   expect([publish(first, true), apply({ type: "delete", id: first })]).toEqual(["", ""]);
-  expect(catalog.view()).toMatchObject({ staged: [], published: [{ id: second }] });
+  expect([catalog.listStaged(), catalog.listPublished()]).toMatchObject([[], [{ id: second }]]);
 });
 
 it("drops a file that conflicts, and gives equal content its new ID", () => {
@@ -58,7 +58,9 @@ it("encodes a view that later entries do not change, and never goes back", async
   publish(id);
   const copy = new FileCatalog();
   await restore(copy, encodeCatalog(view));
-  expect(copy.view()).toEqual(view);
+  expect([copy.index, copy.listStaged()]).toEqual([view.index, view.staged]);
+  expect(copy.listPublished()).toEqual([...view.published]);
+  expect([copy.count, catalog.count]).toEqual([1_200, 1_201]);
   expect([copy.isStaged(id), copy.bytes]).toEqual([true, 1_200]);
   await restore(catalog, encodeCatalog(view));
   expect(catalog.apply(view.index, stage(1_200))).toBeNull();

@@ -65,7 +65,7 @@ export class BackupReplica {
 
   /** Returns the published files, in the order in which a backup file has them. */
   listFiles(): FileRecord[] {
-    return [...this.#replica.files.view().published];
+    return this.#replica.files.listPublished();
   }
 
   /** Returns null unless an entry changes the replicated files. */

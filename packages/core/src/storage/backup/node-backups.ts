@@ -121,7 +121,7 @@ export class NodeBackups {
         try {
           await this.#expectConfirmed(info.index, signal);
           hasStarted = true;
-          const published = hasFiles ? files.view().published : [];
+          const published = hasFiles ? files.listPublished() : [];
           const described = published.length > 0 && { files: describeFiles(published.length, []) };
           yield { ...info, bytes: info.bytes + measureFiles(published), ...described };
           for (let next = first; next.done !== true; next = await chunks.next()) {

@@ -101,8 +101,8 @@ async function recoverNode(
     }
     const held = new Set(await new CopyStore({ directory, ...dependencies }).list());
     missingFiles = catalog
-      .view()
-      .published.filter((file) => !held.has(file.id))
+      .listPublished()
+      .filter((file) => !held.has(file.id))
       .map(({ name }) => name);
   };
   const info = await recoverRaftServer(

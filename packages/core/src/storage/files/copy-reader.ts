@@ -161,7 +161,7 @@ export class CopyReader {
     const catalog = group.stateMachine.files;
     await sleep(scheduler, firstPassMs, closed);
     while (!closed.aborted) {
-      const { published } = catalog.view();
+      const published = catalog.listPublished();
       // A node that restarts often would never reach the end, so each pass starts somewhere else.
       const first = Math.floor(clock.wallTime()) % published.length;
       for (const file of [...published.slice(first), ...published.slice(0, first)]) {

@@ -1,4 +1,4 @@
-import { PendingWork, Semaphore, settlesWithin } from "@octopii/common";
+import { PendingWork, Semaphore, settlesWithin, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
 import type { NodeParts } from "../../context/node-parts.js";
@@ -31,6 +31,8 @@ const maxLargeFetches = 3;
 const stagedRounds = 2;
 const lostRounds = 10;
 const alarmRounds = 60;
+/** The files that a comparison of the catalog with the copies checks in one turn. */
+const filesPerTurn = 5_000;
 
 interface Transfer {
   readonly stop: AbortController;
@@ -68,6 +70,8 @@ export class FileKeeper implements Feature {
   readonly #largeFetches = new Semaphore(maxLargeFetches);
   #loading: Promise<void> | null = null;
   #isLoaded = false;
+  /** The running comparisons of the catalog with the copies. Meanwhile, any file may be missing. */
+  #comparisons = 0;
   /** The node is complete once it holds every file up to this index. Null until a read index. */
   #requiredIndex: Index | null = null;
   #isReadingIndex = false;
@@ -95,7 +99,7 @@ export class FileKeeper implements Feature {
     this.#loading ??= this.track(async () => {
       await this.copies.load();
       this.#isLoaded = true;
-      this.#reconcile();
+      await this.#reconcile();
       void this.reader.scrub();
     }).catch((error: unknown) => {
       this.#loading = null;
@@ -147,7 +151,7 @@ export class FileKeeper implements Feature {
     if (member !== this.#node.config.id)
       return memberCalls.callNow(member, holdsAllMethod, index, limits);
     await this.load();
-    return group.raft.status().appliedIndex >= index && !this.#missing.hasAnyUpTo(index);
+    return group.raft.status().appliedIndex >= index && this.#holdsUpTo(index);
   }
 
   /** Returns undefined while the cluster has had no file, as far as this node knows. */
@@ -158,7 +162,7 @@ export class FileKeeper implements Feature {
     let missingBytes = missing.bytes;
     for (const [id, transfer] of this.#transfers)
       if (missing.has(id)) missingBytes -= transfer.bytes;
-    const isComplete = this.#requiredIndex !== null && !missing.hasAnyUpTo(this.#requiredIndex);
+    const isComplete = this.#requiredIndex !== null && this.#holdsUpTo(this.#requiredIndex);
     const lostCount = missing.lost.size;
     return { count, bytes, missingCount: missing.size, missingBytes, lostCount, isComplete };
   }
@@ -166,11 +170,11 @@ export class FileKeeper implements Feature {
   /** Lists published files of which this node has no intact copy, the lost ones first. */
   listMissing(limit: number): (FileInfo & { readonly isLost: boolean })[] {
     const { lost } = this.#missing;
-    return Array.from(this.#missing.values(), ({ file }) => file)
+    return Iterator.from(this.#missing.listLostFirst())
       .filter(({ id }) => !this.#catalog.isStaged(id))
-      .sort((a, b) => Number(lost.has(b.id)) - Number(lost.has(a.id)))
-      .slice(0, limit)
-      .map((file) => ({ ...toFileInfo(file), isLost: lost.has(file.id) }));
+      .take(limit)
+      .map((file) => ({ ...toFileInfo(file), isLost: lost.has(file.id) }))
+      .toArray();
   }
 
   runRound(): void {
@@ -188,6 +192,10 @@ export class FileKeeper implements Feature {
 
   #holds(id: string): boolean {
     return this.copies.has(id) && !this.#damaged.has(id);
+  }
+
+  #holdsUpTo(index: Index): boolean {
+    return this.#comparisons === 0 && !this.#missing.hasAnyUpTo(index);
   }
 
   /** Fetching waits for the read index, because a replay passes files that are long deleted. */
@@ -210,19 +218,40 @@ export class FileKeeper implements Feature {
   #onChange(change: CatalogChange): void {
     if (this.#requiredIndex === null && this.#round === 0) void this.#catchUp();
     if (!this.#isLoaded) return;
-    if (change.type === "restored") return this.#reconcile();
+    if (change.type === "restored") return void this.#reconcile();
     const { file } = change;
     if (change.type !== "removed") return this.#require(file);
     this.#forget(file.id);
   }
 
-  #reconcile(): void {
+  /** Compares the catalog with the copies. `#onChange` handles the entries that arrive meanwhile. */
+  async #reconcile(): Promise<void> {
+    this.#comparisons++;
+    let count = 0;
+    for (const _step of this.#compare()) {
+      if (++count % filesPerTurn !== 0) continue;
+      await sleep(this.#node.scheduler, 0, this.closed);
+      if (this.closed.aborted) return;
+    }
+    this.#comparisons--;
+  }
+
+  /** Yields after each file. */
+  *#compare(): Generator<void> {
     const { staged, published } = this.#catalog.view();
-    for (const { file } of this.#missing.values())
+    for (const { file } of this.#missing.values()) {
       if (this.#catalog.isGone(file.id)) this.#forget(file.id);
-    for (const file of [...staged, ...published])
-      if (!this.#missing.has(file.id)) this.#require(file);
-    for (const id of this.copies.ids) this.cleaner.review(id);
+      yield;
+    }
+    for (const files of [staged, published])
+      for (const file of files) {
+        if (!this.#missing.has(file.id) && !this.#catalog.isGone(file.id)) this.#require(file);
+        yield;
+      }
+    for (const id of this.copies.ids) {
+      this.cleaner.review(id);
+      yield;
+    }
   }
 
   #require(file: FileRecord): void {

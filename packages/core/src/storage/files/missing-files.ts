@@ -29,6 +29,11 @@ export class MissingFiles {
     return this.#byId.values();
   }
 
+  *listLostFirst(): Generator<FileRecord> {
+    for (const id of this.lost) yield (this.#byId.get(id) as MissingFile).file;
+    for (const [id, { file }] of this.#byId) if (!this.lost.has(id)) yield file;
+  }
+
   /** Replaces an earlier entry of the file. */
   add(missing: MissingFile): void {
     this.delete(missing.file.id);
