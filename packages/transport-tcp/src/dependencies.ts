@@ -60,19 +60,14 @@ export interface TlsSocket {
   /**
    * Sends `chunks`, which total `length` bytes, as one write. The socket may keep them, so they
    * must not change. An ended or closed socket drops them.
+   * @param spent - Buffers that the socket may free once it has completed this write.
    * @returns false if too many writes are now in flight. Then wait for `onDrain`.
    */
-  send(chunks: readonly Uint8Array[], length: number): boolean;
+  send(chunks: readonly Uint8Array[], length: number, spent?: readonly ArrayBufferLike[]): boolean;
   /** Called when the socket accepts writes again after {@link send} returned false. */
   onDrain: (() => void) | null;
-  /** Called with received bytes, never with an empty array. The callee owns them. */
+  /** Called with received bytes, never with an empty array. They are valid only during the call. */
   onData: ((bytes: Uint8Array) => void) | null;
-  /**
-   * Returns whether the next `length` received bytes all go to one of the connection's streams. The
-   * session sets it, and the socket calls it before `onData`. Only then may the stream's reader
-   * free or transfer the buffer, which would otherwise destroy the data of other streams.
-   */
-  isForOneStream?: (length: number) => boolean;
   /** Sends the queued data and ends the local side. Data from the peer still goes to `onData`. */
   end(): void;
   /** Closes the connection immediately and discards queued data. */

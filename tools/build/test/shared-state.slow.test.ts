@@ -85,13 +85,13 @@ it("reports the dropped log lines of all copies once", () => {
   expect(onResume.mock.calls).toEqual([[2]]);
 });
 
-it("frees a buffer that another copy has marked", async () => {
-  const path = join(locatePackage(repositoryRoot, "common"), "dist/free-bytes.js");
-  const { freeIfMarked } = await import(pathToFileURL(path).href);
-  const bytes = new Uint8Array(65_536);
-  first.markFreeable(bytes);
-  freeIfMarked(bytes);
-  expect(bytes.length).toBe(0);
+it("finds the hand-over that another copy has declared", () => {
+  const parts = { prefix: new Uint8Array(0), bytes: new Uint8Array(1) };
+  const encode = first.markHandOver(
+    (bytes: Uint8Array) => bytes,
+    () => parts,
+  );
+  expect(second.splitMessage({ encode }, parts.bytes)).toBe(parts);
 });
 
 /** The module variables that each copy has for itself, and why that is harmless. */

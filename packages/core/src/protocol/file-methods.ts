@@ -1,4 +1,12 @@
-import { markAllocating, objectOrEmpty } from "@octopii/common";
+import {
+  copyToOwnBuffer,
+  freeBuffer,
+  type MessageParts,
+  markAllocating,
+  markHandOver,
+  minFreedBytes,
+  objectOrEmpty,
+} from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import {
   bytesCodec,
@@ -55,18 +63,55 @@ export interface PutRequest extends FileRequest {
   readonly wantsProgress?: boolean;
 }
 
+/** A message of bytes whose buffer RPC takes over. See {@link handOver}. */
+export interface HandOver {
+  readonly handedOver: Uint8Array;
+}
+
+/**
+ * Wraps bytes that a handler of `openFileMethod` or `copyMethod` yields. RPC sends them without a
+ * copy, and then frees their whole buffer, so the handler must not use any part of it after the
+ * `yield`. To send one buffer as several messages, hand over only the last one.
+ *
+ * Register such a handler as in `handleStream<CopyRequest, Uint8Array | HandOver>(copyMethod, …)`.
+ * The caller receives plain bytes.
+ */
+export const handOver = (bytes: Uint8Array): HandOver => ({ handedOver: bytes });
+
+/**
+ * Frees a received message of `openFileMethod`, `putFileMethod` or `copyMethod`, which empties it
+ * and every view of it. Call it only with the message as RPC returned it, once it is copied or
+ * written. RPC gives each message of this size a buffer of its own, so no other one is affected.
+ */
+export function freeMessage(message: Uint8Array): void {
+  if (message.length >= minFreedBytes) freeBuffer(message.buffer);
+}
+
+const contentPrefix = Uint8Array.of(0);
+const noPrefix = new Uint8Array(0);
+
 /**
  * Encodes a header as CBOR, and bytes as a 0 followed by them. CBOR would copy the bytes once more
- * on each side. No header starts with a 0, which is a number in CBOR.
+ * on each side. No header starts with a 0, which is a number in CBOR. Bytes that are not handed
+ * over are copied once, before the next message is pulled.
  */
 function createContentCodec<Header extends object>(): Codec<Header | Uint8Array> {
   const cbor = cborCodec<Header>();
+  const encode = markAllocating((value: Header | Uint8Array) =>
+    ArrayBuffer.isView(value) ? Buffer.concat([contentPrefix, value]) : cbor.encode(value),
+  );
   return {
-    encode: markAllocating((value) =>
-      ArrayBuffer.isView(value) ? Buffer.concat([Buffer.of(0), value]) : cbor.encode(value),
-    ),
+    encode: markHandOver(encode, (value) => {
+      if (!ArrayBuffer.isView(value)) return takeOver(contentPrefix, value);
+      if (value.length < minFreedBytes) return null;
+      return { prefix: contentPrefix, bytes: copyToOwnBuffer(value) };
+    }),
     decode: (bytes) => (bytes[0] === 0 ? bytes.subarray(1) : cbor.decode(bytes)),
   };
+}
+
+function takeOver(prefix: Uint8Array, value: object): MessageParts | null {
+  return "handedOver" in value ? { prefix, bytes: (value as HandOver).handedOver } : null;
 }
 
 export const fileCallMethod: Method<FileCall, unknown> = defineCborMethod("octopii.file");
@@ -119,8 +164,11 @@ export const holdMethod: Method<HoldRequest, HoldState> = defineMethod("octopii.
 /** Streams a member's own copy. Fails with `FILE_LOST` where that is missing or damaged. */
 export const copyMethod: StreamMethod<CopyRequest, Uint8Array> = defineStream("octopii.file-copy", {
   request: cborCodec({ check: checkContent<CopyRequest> }),
-  // Each block is read into a buffer of its own, so RPC need not copy it.
-  response: { ...bytesCodec, encode: markAllocating(bytesCodec.encode) },
+  // Each block is read into a buffer of its own, so RPC need not copy even one that it cannot free.
+  response: {
+    ...bytesCodec,
+    encode: markHandOver(markAllocating(bytesCodec.encode), (value) => takeOver(noPrefix, value)),
+  },
   cancelOnClose: true,
 });
 

@@ -1,5 +1,5 @@
 import { readU32, writeU32 } from "./bytes.js";
-import { freeBytes, freeIfMarked } from "./free-bytes.js";
+import { allocateBytes, freeBytes } from "./free-bytes.js";
 
 /** Each frame is preceded by its length: a little-endian u32 that does not count itself. */
 const prefixBytes = 4;
@@ -43,6 +43,8 @@ export class FrameReader {
   end = 0;
   /** The memory allocated for an incomplete frame. Only the reader may change it. */
   allocatedBytes = 0;
+  /** Whether the current frame has a buffer of its own, which the caller may free. */
+  isFrameOwned = false;
 
   readonly #minFrameBytes: number;
   readonly #prefix: Uint8Array = new Uint8Array(prefixBytes);
@@ -53,6 +55,8 @@ export class FrameReader {
   #skipBytes = 0;
   #chunk: Uint8Array = empty;
   #offset = 0;
+  /** Whether the chunk is this reader's, and the caller has no view of it. */
+  #mayFreeChunk = false;
 
   constructor(maxFrameBytes: number, options: FrameReaderOptions = {}) {
     this.maxFrameBytes = maxFrameBytes;
@@ -85,11 +89,12 @@ export class FrameReader {
   }
 
   /**
-   * Supplies the next chunk, which the reader owns from now on and may free. `next` must have
-   * returned false since the previous one.
+   * Supplies the next chunk. `next` must have returned false since the previous one.
+   * @param mayFree - Whether to free a chunk that fills its buffer, if all of it gets copied.
    */
-  push(chunk: Uint8Array): void {
+  push(chunk: Uint8Array, mayFree = true): void {
     this.#chunk = chunk;
+    this.#mayFreeChunk = mayFree;
     this.#offset = Math.min(this.#skipBytes, chunk.length);
     this.#skipBytes -= this.#offset;
   }
@@ -101,6 +106,7 @@ export class FrameReader {
       this.#prefixFilled = 0;
       return true;
     }
+    if (this.#mayFreeChunk) freeBytes(this.#chunk);
     // An idle stream must not keep its last chunk or frame alive.
     this.bytes = empty;
     this.#chunk = empty;
@@ -112,6 +118,7 @@ export class FrameReader {
   take(maxBytes: number): Uint8Array {
     const bytes = this.#chunk.subarray(this.#offset, this.#offset + maxBytes);
     this.#offset += bytes.length;
+    this.#mayFreeChunk = false;
     return bytes;
   }
 
@@ -133,15 +140,15 @@ export class FrameReader {
     const start = this.#offset;
     const count = Math.min(this.#length - this.#partialFilled, this.#chunk.length - start);
     this.#offset += count;
-    if (count === this.#length) return this.#setFrame(this.#chunk, start);
+    this.isFrameOwned = count < this.#length;
+    if (!this.isFrameOwned) {
+      this.#mayFreeChunk = false;
+      return this.#setFrame(this.#chunk, start);
+    }
     if (count === 0) return false;
     const partial = this.#reserve(this.#partialFilled + count);
     partial.set(this.#chunk.subarray(start, this.#offset), this.#partialFilled);
     this.#partialFilled += count;
-    if (count === this.#chunk.length) {
-      freeIfMarked(this.#chunk);
-      this.#chunk = empty;
-    }
     if (this.#partialFilled < this.#length) return false;
     this.#partial = empty;
     this.allocatedBytes = 0;
@@ -160,7 +167,7 @@ export class FrameReader {
     const old = this.#partial;
     if (old.length >= size) return old;
     const capacity = Math.min(this.#length, Math.max(this.maxPreallocateBytes, 2 * size));
-    this.#partial = new Uint8Array(capacity);
+    this.#partial = allocateBytes(capacity);
     this.allocatedBytes = this.#partial.length;
     this.#partial.set(old);
     freeBytes(old);

@@ -3,35 +3,36 @@
 // detached and not reused, so a view that outlives it is empty and never shows other data.
 
 /** Freeing a smaller buffer costs more than collecting it. */
-const minFreedBytes = 8 * 1024;
-/** Registered globally, because each package bundles its own copy of this module. */
-const freeable: unique symbol = Symbol.for("octopii.freeable");
-type MarkedBuffer = ArrayBufferLike & { [freeable]?: true };
-
-const fillsLargeBuffer = (bytes: Uint8Array): boolean =>
-  bytes.length >= minFreedBytes && bytes.length === bytes.buffer.byteLength;
+export const minFreedBytes: number = 8 * 1024;
 
 /**
  * Frees the buffer of `bytes` if it is large and `bytes` fill it. The caller must be its only
  * owner.
  */
 export function freeBytes(bytes: Uint8Array): void {
-  // Most calls are for small writes, which this comparison spares a second call.
+  // Most calls are for small writes, and reading the `buffer` of a tiny array would allocate one.
   if (bytes.length < minFreedBytes) return;
-  if (fillsLargeBuffer(bytes)) (bytes.buffer as ArrayBuffer).transfer(0);
+  if (bytes.length === bytes.buffer.byteLength) freeBuffer(bytes.buffer);
 }
 
-/**
- * Declares that a reader that gets all of `bytes` is their only owner, and may free them.
- * @returns false if {@link freeBytes} would leave them alone anyway.
- */
-export function markFreeable(bytes: Uint8Array): boolean {
-  if (!fillsLargeBuffer(bytes)) return false;
-  (bytes.buffer as MarkedBuffer)[freeable] = true;
-  return true;
+/** Frees a whole buffer, which empties every view of it. The caller must be its only owner. */
+export function freeBuffer(buffer: ArrayBufferLike): void {
+  try {
+    (buffer as ArrayBuffer).transfer(0);
+  } catch {
+    // The buffer is already freed, or it cannot be detached, like the pool of `Buffer`.
+  }
 }
 
-/** Frees received bytes, unless they lack the mark. The sender may then still be using them. */
-export function freeIfMarked(bytes: Uint8Array): void {
-  if (fillsLargeBuffer(bytes) && freeable in bytes.buffer) freeBytes(bytes);
+/** Returns an array that fills its buffer. It is not zeroed, so the caller must set every byte. */
+export function allocateBytes(length: number): Uint8Array {
+  if (length < minFreedBytes) return new Uint8Array(length);
+  return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer, 0, length);
+}
+
+/** Returns a copy that fills its buffer, so that {@link freeBytes} can free it. */
+export function copyToOwnBuffer(bytes: Uint8Array): Uint8Array {
+  const copy = allocateBytes(bytes.length);
+  copy.set(bytes);
+  return copy;
 }

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { addLengthPrefix, concatBytes, FrameReader, markFreeable } from "../src/index.js";
+import { addLengthPrefix, concatBytes, FrameReader } from "../src/index.js";
 
 function read(reader: FrameReader, chunk: ArrayLike<number>): Uint8Array[] {
   const frames: Uint8Array[] = [];
@@ -33,7 +33,7 @@ describe("FrameReader", () => {
     );
   });
 
-  it("frees a chunk only if it is marked, fills its buffer and was copied in full", () => {
+  it("frees a chunk only if it fills its buffer and was copied in full", () => {
     const size = 16 * 1024;
     const frame = Uint8Array.from({ length: 5 * size }, (_, at) => at % 251);
     const stream = concatBytes([
@@ -41,18 +41,17 @@ describe("FrameReader", () => {
       ...addLengthPrefix([frame.slice(0, 9_000)]),
     ]);
     const cut = (from: number, to?: number) => stream.slice(from * size, to && to * size);
-    const [withPrefix, marked, unmarked, split, withFrame] = [
+    const [withPrefix, second, third, split, withFrame] = [
       cut(0, 1),
       cut(1, 2),
       cut(2, 3),
       cut(3, 5),
       cut(5),
     ] as const;
-    for (const chunk of [withPrefix, marked, split, withFrame]) markFreeable(chunk);
     const chunks = [
       withPrefix,
-      marked,
-      unmarked,
+      second,
+      third,
       split.subarray(0, size),
       split.subarray(size),
       withFrame,
@@ -61,22 +60,33 @@ describe("FrameReader", () => {
     const found = chunks.flatMap((chunk) => read(reader, chunk));
     expect(Buffer.compare(concatBytes(found), concatBytes([frame, frame.slice(0, 9_000)]))).toBe(0);
     expect(chunks.map(({ length }) => length === 0)).toEqual([
-      false,
       true,
-      false,
+      true,
+      true,
       false,
       false,
       false,
     ]);
   });
 
-  it("has no unframed bytes to take after a frame whose last chunk it has freed", () => {
+  it("has no unframed bytes to take after a frame that ends with its chunk", () => {
     const chunk = new Uint8Array(16 * 1024);
-    markFreeable(chunk);
     const reader = new FrameReader(2 * chunk.length);
     read(reader, concatBytes(addLengthPrefix([new Uint8Array(chunk.length + 1)])).subarray(0, 5));
     reader.push(chunk);
-    expect([reader.next(), chunk.length, reader.take(1).length]).toEqual([true, 0, 0]);
+    expect([reader.next(), reader.take(1).length]).toEqual([true, 0]);
+  });
+
+  it("keeps a chunk that it may not free, or of which it has returned unframed bytes", () => {
+    const [kept, taken] = [new Uint8Array(16 * 1024), new Uint8Array(16 * 1024)];
+    const reader = new FrameReader(4 * kept.length);
+    read(reader, addLengthPrefix([new Uint8Array(kept.length + 1)])[0] as Uint8Array);
+    reader.push(kept, false);
+    expect(reader.next()).toBe(false);
+    reader.push(taken);
+    expect(reader.next()).toBe(true);
+    const rest = reader.take(taken.length);
+    expect([reader.next(), kept.length, rest.length]).toEqual([false, 16_384, 16_383]);
   });
 
   it("reads a little-endian length and does not copy a frame within one chunk", () => {

@@ -1,3 +1,5 @@
+import { copyToOwnBuffer, minFreedBytes } from "@octopii/common";
+
 const coalesceBelowBytes = 4_096;
 
 /** The unsent bytes of one stream, in order. */
@@ -8,11 +10,24 @@ export class SendQueue {
   /** The first chunk with unsent bytes, and the offset of those bytes in it. */
   #head = 0;
   #headOffset = 0;
+  /** The chunks that are the last use of their buffers, in order. */
+  readonly #lastUses: Uint8Array[] = [];
 
-  /** Appends `chunk` and takes ownership of it. */
-  push(chunk: Uint8Array): void {
+  /**
+   * Appends `chunk`, which must not change.
+   * @param isLastUse - Whether its buffer may be freed once it is sent.
+   */
+  push(chunk: Uint8Array, isLastUse = false): void {
     this.#chunks.push(chunk);
     this.bytes += chunk.length;
+    if (isLastUse) this.#lastUses.push(chunk);
+  }
+
+  /** Appends a copy of `chunk`. */
+  pushCopy(chunk: Uint8Array): void {
+    // The pool of `Buffer` makes a small copy faster, but cannot be freed.
+    if (chunk.length < minFreedBytes) this.push(Buffer.from(chunk));
+    else this.push(copyToOwnBuffer(chunk), true);
   }
 
   /**
@@ -35,8 +50,13 @@ export class SendQueue {
   /**
    * Removes the first `count` bytes. `count` must not exceed {@link bytes}.
    * @param out - receives the removed bytes, which are not copied.
+   * @param onSpent - receives each buffer that may be freed once the removed bytes are sent.
    */
-  consume(count: number, out?: { push(chunk: Uint8Array): void }): void {
+  consume(
+    count: number,
+    out?: { push(chunk: Uint8Array): void },
+    onSpent?: (buffer: ArrayBufferLike) => void,
+  ): void {
     this.bytes -= count;
     for (let rest = count; rest > 0;) {
       const chunk = this.#chunks[this.#head] as Uint8Array;
@@ -45,7 +65,11 @@ export class SendQueue {
       out?.push(end - start === chunk.length ? chunk : chunk.subarray(start, end));
       rest -= end - start;
       this.#headOffset = end === chunk.length ? 0 : end;
-      if (end === chunk.length) this.#head += 1;
+      if (end < chunk.length) break;
+      this.#head += 1;
+      if (this.#lastUses.length === 0 || this.#lastUses[0] !== chunk) continue;
+      this.#lastUses.shift();
+      onSpent?.(chunk.buffer);
     }
     if (this.bytes === 0) this.clear();
     else if (this.#head >= 64 && this.#head * 2 >= this.#chunks.length) {
@@ -56,6 +80,7 @@ export class SendQueue {
 
   clear(): void {
     this.#chunks = [];
+    if (this.#lastUses.length > 0) this.#lastUses.length = 0;
     this.#head = 0;
     this.#headOffset = 0;
     this.bytes = 0;

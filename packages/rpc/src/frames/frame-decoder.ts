@@ -1,4 +1,4 @@
-import { FrameReader, readU32 } from "@octopii/common";
+import { copyToOwnBuffer, FrameReader, freeBytes, minFreedBytes, readU32 } from "@octopii/common";
 import {
   formatVersion,
   frameTypes,
@@ -8,13 +8,14 @@ import {
   rpcStreamCodes,
 } from "./frame-format.js";
 
-const preallocateBytes = 65_536;
+/** A payload of 64 KiB with its headers. */
+const preallocateBytes = 66_560;
 
 /** Receives the frames of a {@link FrameDecoder}. */
 export interface FrameSink {
   /**
-   * Handles a frame whose body is `bytes[start, end)`. The sink may retain views of it. Must not
-   * throw.
+   * Handles a frame whose body is `bytes[start, end)`. The sink may retain views of it. The
+   * buffer of a MESSAGE of at least `minFreedBytes` holds nothing else. Must not throw.
    * @param extra - The header's type-specific field.
    * @returns null, or a problem, which stops the decoder permanently.
    */
@@ -47,6 +48,8 @@ export class FrameDecoder {
   #nested: FrameDecoder | null = null;
   /** The bytes of the current fragment that have not arrived yet. */
   #fragmentBytes = 0;
+  /** Whether the sink has received a view of the current chunk. */
+  #isChunkLent = false;
 
   constructor(maxFrameBytes: number, sink: FrameSink, isNested = false) {
     this.#isNested = isNested;
@@ -79,18 +82,21 @@ export class FrameDecoder {
   }
 
   /**
-   * Decodes the next chunk. The decoder and the sink own the chunk from now on.
+   * Decodes the next chunk. The decoder and the sink own the chunk from now on, and the decoder
+   * frees it if the sink has received only copies.
    * @returns null, or the reason why the stream is invalid. Later calls return the same reason.
    */
   push(chunk: Uint8Array): FrameProblem | null {
     const reader = this.#reader;
-    reader.push(chunk);
+    reader.push(chunk, false);
+    this.#isChunkLent = false;
     while (this.#problem === null) {
       if (this.#fragmentBytes > 0) this.#readFragment();
       if (this.#problem !== null || !reader.next()) break;
       this.#emit(reader.bytes, reader.start, reader.end);
     }
     if (reader.invalidLength !== null) this.#problem ??= this.#describeLength(reader.invalidLength);
+    if (!this.#isChunkLent && !this.#isNested) freeBytes(chunk);
     return this.#problem;
   }
 
@@ -99,6 +105,7 @@ export class FrameDecoder {
     this.#fragmentBytes -= bytes.length;
     this.#nested ??= new FrameDecoder(this.#reader.maxFrameBytes, this.#sink, true);
     this.#problem = this.#nested.push(bytes);
+    this.#isChunkLent ||= this.#nested.#isChunkLent;
   }
 
   #describeLength(length: number): FrameProblem {
@@ -121,7 +128,8 @@ export class FrameDecoder {
     const flags = bytes[start + 1] ?? 0;
     const extra = readUint16(bytes, start + 2);
     const callId = readU32(bytes, start + 4);
-    if ((kind & 0x0f) === frameTypes.fragment) {
+    const type = kind & 0x0f;
+    if (type === frameTypes.fragment) {
       // In a FRAGMENT, this field counts the bytes that follow the frame. They are a piece of a
       // large frame, which `#nested` reassembles while small frames arrive between the pieces.
       this.#fragmentBytes = callId;
@@ -133,14 +141,14 @@ export class FrameDecoder {
     // announced it, so its next frame may allocate up to twice as much at once.
     if (this.#isNested)
       this.#reader.maxPreallocateBytes = Math.max(preallocateBytes, 2 * (end - start));
-    this.#problem = this.#sink.onFrame(
-      kind & 0x0f,
-      flags,
-      extra,
-      callId,
-      bytes,
-      start + headerBytes,
-      end,
-    );
+    const isView = !this.#reader.isFrameOwned;
+    if (isView && type === frameTypes.message && end - start >= minFreedBytes) {
+      const body = copyToOwnBuffer(bytes.subarray(start + headerBytes, end));
+      this.#problem = this.#sink.onFrame(type, flags, extra, callId, body, 0, body.length);
+      return;
+    }
+    // The sink keeps nothing of a CREDIT, which often shares its chunk with a part of a message.
+    this.#isChunkLent ||= isView && type !== frameTypes.credit;
+    this.#problem = this.#sink.onFrame(type, flags, extra, callId, bytes, start + headerBytes, end);
   }
 }

@@ -28,11 +28,13 @@ export interface OutgoingFrame {
   readonly callId: number;
   /** REQUEST only: the caller's deadline, which is encoded as the remaining time. */
   readonly deadline: number;
-  /** The method name for REQUEST and ONE_WAY; otherwise empty. */
+  /** REQUEST, ONE_WAY: the method name. MESSAGE: the bytes before `payload`. Otherwise empty. */
   readonly methodBytes: Uint8Array;
   /** The encoded metadata block including its length, or empty if there is none. */
   readonly metadataBytes: Uint8Array;
   readonly payload: Uint8Array;
+  /** Whether the payload's whole buffer is freed once it is sent. */
+  readonly freesPayload?: boolean;
   /** Only the writer may change it. */
   frameState: FrameState;
   /** Called once the whole frame is written. Must not use the writer. */
@@ -59,7 +61,8 @@ export function encodePrefix(
   writeU32(target, offset, size - lengthBytes + frame.payload.length);
   target[offset + 4] = (formatVersion << 4) | frame.frameType;
   target[offset + 5] = metadataBytes.length > 0 ? frame.flags | frameFlags.metadata : frame.flags;
-  const extra = methodBytes.length > 0 ? methodBytes.length : frame.extra;
+  const hasMethod = methodBytes.length > 0 && frame.frameType !== frameTypes.message;
+  const extra = hasMethod ? methodBytes.length : frame.extra;
   target[offset + 6] = extra;
   target[offset + 7] = extra >>> 8;
   writeU32(target, offset + 8, frame.callId);
@@ -91,7 +94,7 @@ export function createFrame(fields: FrameFields): OutgoingFrame {
 
 /** The argument of {@link createFrame}. Numbers default to 0, and bytes to empty. */
 export type FrameFields = Pick<OutgoingFrame, "frameType"> &
-  Partial<Omit<OutgoingFrame, "deadline" | "frameState" | "onWritten">>;
+  Partial<Omit<OutgoingFrame, "deadline" | "frameState" | "freesPayload" | "onWritten">>;
 
 /** Creates the CREDIT frame of a streaming call. */
 export function createCreditFrame(callId: number, bytes: number): OutgoingFrame {

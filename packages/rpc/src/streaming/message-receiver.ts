@@ -1,4 +1,4 @@
-import { readU32 } from "@octopii/common";
+import { copyToOwnBuffer, minFreedBytes, readU32 } from "@octopii/common";
 import type { Codec } from "../codecs/codec.js";
 import { createCreditFrame, type OutgoingFrame } from "../frames/frame-encoder.js";
 import { frameCostBytes, lengthBytes, streamWindowBytes } from "../frames/frame-format.js";
@@ -39,7 +39,8 @@ const idleCreditStepBytes = 4_096;
 
 /**
  * Buffers the messages of one direction of a streaming call, and grants credit as they are read.
- * Messages are decoded on demand, so the buffer holds only the bytes that were charged.
+ * Messages are decoded on demand, so the buffer holds only the bytes that were charged. The
+ * buffer of a message of at least `minFreedBytes` holds no other message, so its reader may free it.
  */
 export class MessageReceiver<Message> implements AsyncIterableIterator<Message> {
   /** The size of the buffered frames, plus `frameCostBytes` for each. */
@@ -142,7 +143,10 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
     frame.offset = start + length;
     if (frame.offset === bytes.length) this.#release(bytes.length + frameCostBytes);
     try {
-      const value = this.#codec.decode(bytes.subarray(start, start + length));
+      const view = bytes.subarray(start, start + length);
+      // Only another implementation would put a large message in a batch.
+      const isShared = isBatch && length >= minFreedBytes;
+      const value = this.#codec.decode(isShared ? copyToOwnBuffer(view) : view);
       return Promise.resolve({ done: false, value });
     } catch (cause) {
       this.discard(null);

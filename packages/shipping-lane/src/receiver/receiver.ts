@@ -1,5 +1,12 @@
 import { createHash } from "node:crypto";
-import { aPath, checkArgument, checkOptions, onAbort, transferWindowBytes } from "@octopii/common";
+import {
+  aPath,
+  checkArgument,
+  checkOptions,
+  freeBytes,
+  onAbort,
+  transferWindowBytes,
+} from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import { anchorPath } from "@octopii/system";
 import { receiveRules, saveRules } from "../call-rules.js";
@@ -419,6 +426,7 @@ export class Receiver extends HandledStream {
           "OCTOPII_LANE_PROTOCOL",
           `${peer.name} ended the stream before the transfer completed.`,
         );
+      const { isFrameOwned } = frames;
       const frame = protocol.handleFrame(bytes);
       if (frame.type === "end") break;
       const transferredBytes = protocol.received;
@@ -431,6 +439,8 @@ export class Receiver extends HandledStream {
       signal.throwIfAborted();
       // The next chunk is received and hashed while this one is written.
       writing = target.write(data, isCopy).then(() => {
+        if (isCopy) freeBytes(data);
+        else if (isFrameOwned) freeBytes(bytes);
         signal.throwIfAborted();
         frames.tryWrite(encodeCount("ack", transferredBytes));
         onProgress({ transferredBytes, totalBytes: offer.size });

@@ -76,6 +76,11 @@ export class FrameStream {
     this.#reader.maxFrameBytes = bytes;
   }
 
+  /** Whether the frame that {@link next} has just returned has a buffer of its own. */
+  get isFrameOwned(): boolean {
+    return this.#reader.isFrameOwned;
+  }
+
   /**
    * Returns the next frame, or null once the peer has ended its sending side.
    * @throws the reason passed to {@link fail}, or the error of a closed stream.

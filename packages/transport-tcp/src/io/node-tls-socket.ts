@@ -1,7 +1,6 @@
 import type { Socket } from "node:net";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
-import { markAsUntransferable } from "node:worker_threads";
-import { formatAddress, markFreeable } from "@octopii/common";
+import { formatAddress, freeBuffer, freeBytes } from "@octopii/common";
 import type { RawSocket } from "@octopii/system";
 import type { TlsFailure, TlsSocket } from "../dependencies.js";
 
@@ -15,6 +14,8 @@ const minBackpressureBytes = 64 * 1024;
 /** Below this average size, joining chunks costs less than passing each one to Node.js. */
 const joinBelowBytes = 2 * 1024;
 const maxChain = 10;
+/** Node.js allocates a buffer for each received TLS record, and does not use it again. */
+const ownsRecords = process.versions.bun === undefined;
 
 /**
  * A {@link TlsSocket} based on `node:tls`. An incoming connection has only its TCP socket until the
@@ -25,7 +26,6 @@ export class NodeTlsSocket implements TlsSocket {
   onSecure: ((problem: string | null) => void) | null = null;
   onDrain: (() => void) | null = null;
   onData: ((bytes: Uint8Array) => void) | null = null;
-  isForOneStream?: (length: number) => boolean;
   onClose: ((failure: TlsFailure | null) => void) | null = null;
   readonly #applicationProtocol: string;
   #tcp: RawSocket;
@@ -70,12 +70,8 @@ export class NodeTlsSocket implements TlsSocket {
       return;
     }
     tls.on("data", (bytes: Uint8Array) => {
-      // One buffer can hold the data of several streams. If a reader freed it or transferred it to
-      // a worker, the others would lose their data. A buffer may therefore be freed only if all of
-      // it goes to one stream, and is otherwise made untransferable.
-      if (!(this.isForOneStream?.(bytes.length) && markFreeable(bytes)))
-        markAsUntransferable(bytes.buffer);
       this.onData?.(bytes);
+      if (ownsRecords) freeBytes(bytes);
     });
     this.onSecure?.(describeProblem(tls));
   }
@@ -95,20 +91,26 @@ export class NodeTlsSocket implements TlsSocket {
     return chain;
   }
 
-  send(chunks: readonly Uint8Array[], length: number): boolean {
+  send(chunks: readonly Uint8Array[], length: number, spent?: readonly ArrayBufferLike[]): boolean {
     const tls = this.#tls;
     if (tls === null || !tls.writable) return true;
     this.#writes += 1;
-    if (length < joinBelowBytes * chunks.length)
-      tls.write(Buffer.concat(chunks, length), this.#written);
+    const written = spent === undefined ? this.#written : () => this.#freeWritten(spent);
+    if (length < joinBelowBytes * chunks.length) tls.write(Buffer.concat(chunks, length), written);
     else {
       tls.cork();
       for (const [i, chunk] of chunks.entries())
-        tls.write(chunk, i === chunks.length - 1 ? this.#written : undefined);
+        tls.write(chunk, i === chunks.length - 1 ? written : undefined);
       tls.uncork();
     }
     this.#needsDrain = this.#writes >= maxWrites && tls.writableLength >= minBackpressureBytes;
     return !this.#needsDrain;
+  }
+
+  #freeWritten(spent: readonly ArrayBufferLike[]): void {
+    // A destroyed socket completes its writes in any order, so an earlier one may still run.
+    if (this.#tls?.destroyed === false) for (const buffer of spent) freeBuffer(buffer);
+    this.#written();
   }
 
   readonly #written = (): void => {

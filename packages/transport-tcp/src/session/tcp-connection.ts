@@ -69,6 +69,7 @@ export class TcpConnection
   #runState: "idle" | "due" | "deferred" = "idle";
   /** Whether there may be something to send. */
   #hasOutput = false;
+  #isFlushDue = false;
 
   constructor(socket: TlsSocket, accepted: boolean, owner: TcpConnectionOwner) {
     super(owner, accepted, socket.remoteAddress);
@@ -91,8 +92,6 @@ export class TcpConnection
     this.#reader = new FrameReader(this.receiver, this);
     socket.onSecure = (problem) => this.#guard(() => this.#onSecure(problem));
     socket.onData = this.#onData;
-    // Bytes that all belong to the current data frame have one reader, which may free their buffer.
-    socket.isForOneStream = (length) => length <= this.#reader.dataLeft;
     socket.onDrain = () => {
       sender.isBlocked = false;
       this.wake();
@@ -173,12 +172,20 @@ export class TcpConnection
       this.#onInternalError(error);
     }
     this.#run();
+    if (this.#isFlushDue || !this.#reader.hasPartialData) return;
+    // On a slow link, a stream's reader must see progress before the frame is complete.
+    this.#isFlushDue = true;
+    this.context.scheduler.nextTurn(() => {
+      this.#isFlushDue = false;
+      if (!this.isClosingOrClosed) this.#guard(() => this.#reader.flush());
+    });
   };
 
   #onSocketClose(failure: TlsFailure | null): void {
     this.#timer?.cancel();
     if (this.state !== "closed") {
       // Deliver the data that has already arrived, because nothing else will.
+      this.#reader.flush();
       this.streams.emitEvents();
       const close = this.pendingClose ?? toSocketClose(failure);
       this.#finish(close, this.pendingClose === null ? failure : null);

@@ -1,3 +1,4 @@
+import { allocateBytes, copyToOwnBuffer, freeBytes } from "@octopii/common";
 import { type FrameReceiver, isProtocolName } from "@octopii/transport-common";
 import {
   frameHeaderBytes,
@@ -10,7 +11,7 @@ import {
 
 /**
  * Receives the frames of streams and of flow control. `dataBegins` gets the header of a data frame,
- * and `data` its payload in parts, as views of the bytes passed to the reader.
+ * and `data` its payload in one or more parts, each in a buffer of its own.
  */
 export type FrameHandler = Omit<
   FrameReceiver<Uint8Array>,
@@ -42,8 +43,9 @@ const fixedLengths: Readonly<Record<number, number>> = {
 };
 
 /**
- * Parses frames from a byte stream that arrives in arbitrary chunks. Data frames are passed on as
- * they arrive, so the reader never buffers more than one control frame.
+ * Parses frames from a byte stream that arrives in arbitrary chunks, and keeps no chunk. It joins
+ * the TLS records of a data frame, because that copy costs less than passing each record up the
+ * stack, and gives the stream's reader a buffer that it may free.
  */
 export class FrameReader {
   readonly #handler: FrameHandler;
@@ -52,6 +54,9 @@ export class FrameReader {
   #bufferedBytes = 0;
   #dataId = 0;
   #dataLeft = 0;
+  /** Has room for the rest of the current data frame. Its first `#dataFilled` bytes are set. */
+  #data: Uint8Array | null = null;
+  #dataFilled = 0;
   #isDone = false;
 
   constructor(handler: FrameHandler, owner: FrameReaderOwner) {
@@ -59,9 +64,21 @@ export class FrameReader {
     this.#owner = owner;
   }
 
-  /** The bytes of the current data frame that have not arrived yet. */
-  get dataLeft(): number {
-    return this.#dataLeft;
+  /** Whether the start of a data frame waits for its rest, or for {@link flush}. */
+  get hasPartialData(): boolean {
+    return this.#data !== null;
+  }
+
+  /** Passes on what has arrived of the current data frame. */
+  flush(): void {
+    const room = this.#data;
+    if (room === null) return;
+    // A view of an incomplete frame would expose the uninitialized rest of the buffer.
+    const data = this.#dataLeft === 0 ? room : copyToOwnBuffer(view(room, 0, this.#dataFilled));
+    if (data !== room) freeBytes(room);
+    this.#data = null;
+    this.#dataFilled = 0;
+    this.#handler.data(this.#dataId, data);
   }
 
   /**
@@ -73,8 +90,12 @@ export class FrameReader {
     while (at < bytes.length && !this.#isDone) {
       if (this.#dataLeft > 0) {
         const length = Math.min(bytes.length - at, this.#dataLeft);
+        this.#data ??= allocateBytes(this.#dataLeft);
+        const part = length === bytes.length ? bytes : view(bytes, at, at + length);
+        this.#data.set(part, this.#dataFilled);
+        this.#dataFilled += length;
         this.#dataLeft -= length;
-        this.#handler.data(this.#dataId, view(bytes, at, at + length));
+        if (this.#dataLeft === 0) this.flush();
         at += length;
         continue;
       }

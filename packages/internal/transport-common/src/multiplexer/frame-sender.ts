@@ -27,8 +27,11 @@ export interface FrameFormat<Frame> {
 }
 
 interface FrameSocket<Frame> {
-  /** Writes `chunks`, which have `length` bytes in total. Returns false if the socket is full. */
-  send(chunks: (Frame | Uint8Array)[], length: number): boolean;
+  /**
+   * Writes `chunks`, which have `length` bytes in total. Returns false if the socket is full.
+   * @param spent - The buffers that the socket may free after this write.
+   */
+  send(chunks: (Frame | Uint8Array)[], length: number, spent?: ArrayBufferLike[]): boolean;
 }
 
 /**
@@ -47,6 +50,8 @@ export class FrameSender<Frame extends SizedFrame> {
   readonly #onSent: (stream: FramedStream, ended: boolean) => void;
   #control: Frame[] = [];
   readonly #ready = new Set<FramedStream>();
+  /** The buffers whose last bytes are in the write that is being assembled. */
+  #spent: ArrayBufferLike[] | undefined;
   #peerFrameBytes = 0;
   /** The data bytes sent on all streams, and the total that the peer allows. */
   #dataSent = 0;
@@ -104,10 +109,17 @@ export class FrameSender<Frame extends SizedFrame> {
       if (this.controlBytes === 0) length = this.#takeData(chunks, length);
       if (length === 0) break;
       this.bytesSent += length;
-      this.isBlocked = !this.#socket.send(chunks, length);
+      const spent = this.#spent;
+      this.#spent = undefined;
+      this.isBlocked = !this.#socket.send(chunks, length, spent);
     }
     return this.controlBytes === 0;
   }
+
+  readonly #onSpent = (buffer: ArrayBufferLike): void => {
+    this.#spent ??= [];
+    this.#spent.push(buffer);
+  };
 
   /** Moves control frames to `chunks`, and returns their size. */
   #takeControl(chunks: (Frame | Uint8Array)[]): number {
@@ -141,7 +153,7 @@ export class FrameSender<Frame extends SizedFrame> {
       const length = Math.min(allowed, this.#dataLimit - this.#dataSent, room);
       if (length > 0) {
         chunks.push(format.data(stream.id, length));
-        stream.queue.consume(length, chunks);
+        stream.queue.consume(length, chunks, this.#onSpent);
         stream.sent += length;
         this.#dataSent += length;
         at += format.headerBytes + length;
