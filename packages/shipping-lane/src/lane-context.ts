@@ -1,8 +1,8 @@
+import type { RateLimit } from "@octopii/common";
 import { isThenable, onAbort, toAbortError } from "@octopii/common";
 import type { ResolvedDependencies } from "./dependencies.js";
 import { createClosedError } from "./errors.js";
 import type { ShippingLaneConfig } from "./options.js";
-import type { RateLimit } from "./sender/paced-writer.js";
 import type { OnProgress } from "./transfer.js";
 
 /** What all transfers of a lane share. */

@@ -9,6 +9,8 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  createRates,
+  ratesKey,
   Semaphore,
   toAbortError,
   withSource,
@@ -40,7 +42,6 @@ import { Receiver } from "./receiver/receiver.js";
 import { openBatch, sendBatches } from "./sender/directory.js";
 import { openFileSource, type SourceContext } from "./sender/file-source.js";
 import { listDirectory } from "./sender/list-directory.js";
-import { createRates } from "./sender/paced-writer.js";
 import { Responder } from "./sender/responder.js";
 import { openStream, type PendingSource, sendSource } from "./sender/sender.js";
 import { createMemorySource, StreamSource } from "./sender/source.js";
@@ -93,6 +94,7 @@ class Lane implements ShippingLane {
       closing: this.#closing.signal,
       onActivity: () => this.#incoming.reportProgress(),
     };
+    Object.defineProperty(this, ratesKey, { value: this.#context.rates });
     this.#inbox = new Inbox(this.#context);
     const receive = this.#receive.bind(this);
     this.#incoming = new IncomingQueue(dependencies.clock, config.maxReceivingPerPeer, receive);

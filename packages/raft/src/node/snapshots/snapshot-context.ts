@@ -1,4 +1,11 @@
-import { linkSignals, orAborted, settlesWithin, sleep, TimeShare } from "@octopii/common";
+import {
+  createRates,
+  linkSignals,
+  orAborted,
+  settlesWithin,
+  sleep,
+  TimeShare,
+} from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import type {
   PeerNetwork,
@@ -10,9 +17,6 @@ import type { GroupId, SnapshotMetadata } from "../../types.js";
 import { maxHoldMs, untilAborted } from "../async-iterables.js";
 import { snapshotFailed } from "../call-errors.js";
 import type { RaftNodeConfig } from "../node-options.js";
-
-/** The burst allowed after a pause, in milliseconds of the rate. */
-const burstMs = 100;
 
 /** The dependencies of snapshot operations. */
 export interface SnapshotDependencies {
@@ -96,9 +100,9 @@ export class SnapshotContext {
 /**
  * Yields the bytes of `source` at the configured rate, and throws when `signal` is aborted.
  *
- * It is a token bucket. It reads at most one chunk ahead and splits chunks so that data flows every
- * {@link burstMs} at any rate. Throttling therefore never looks like a stall. Like
- * `yieldPeriodically`, it lets the event loop turn.
+ * It reads at most one chunk ahead, and splits chunks so that data keeps flowing at any rate.
+ * Throttling therefore never looks like a stall. Like `yieldPeriodically`, it lets the event loop
+ * turn.
  * @param bytesPerSecond - 0 for no limit.
  */
 export async function* throttle(
@@ -108,19 +112,16 @@ export async function* throttle(
   signal: AbortSignal,
   maxPieceBytes: number = Infinity,
 ): AsyncGenerator<Uint8Array, void, void> {
-  const bytesPerMs = bytesPerSecond === 0 ? Infinity : bytesPerSecond / 1_000;
-  const pieceBytes = Math.min(maxPieceBytes, Math.max(1, Math.floor(bytesPerMs * burstMs)));
+  const [rate] = createRates(bytesPerSecond);
+  const pieceBytes = Math.min(maxPieceBytes, rate?.maxWriteBytes ?? Infinity);
   const share = new TimeShare(time, maxHoldMs);
-  // The time at which the rate covers all bytes emitted so far.
-  let paidAt = 0;
   for await (const chunk of source) {
     // A state machine that is skipping data yields empty chunks to show its progress, so those
     // are passed on too.
     for (let at = 0; at === 0 || at < chunk.length; at += pieceBytes) {
       const piece = chunk.length <= pieceBytes ? chunk : chunk.subarray(at, at + pieceBytes);
-      const now = time.clock.now();
-      paidAt = Math.max(paidAt, now - burstMs) + piece.length / bytesPerMs;
-      if (paidAt > now) await sleep(time.scheduler, paidAt - now, signal);
+      const delayMs = rate?.reserve(piece.length, time.clock.now()) ?? 0;
+      if (delayMs > 0) await sleep(time.scheduler, delayMs, signal);
       signal.throwIfAborted();
       yield piece;
       await share.step();
