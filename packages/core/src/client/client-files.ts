@@ -1,28 +1,20 @@
 import { linkSignals } from "@octopii/common";
-import type { CallTarget } from "@octopii/rpc";
-import type { ChannelCallOptions } from "@octopii/rpc/channel";
-import { createFiles } from "../protocol/create-files.js";
-import {
-  fileCallMethod,
-  type OpenRequest,
-  openFileMethod,
-  type PutRequest,
-  putFileMethod,
-  splitBytes,
-} from "../protocol/file-methods.js";
-import { maxCallTimeoutMs, withOutcome } from "../protocol/retry.js";
-import { CoreError, createOpenTimeoutError } from "../types/errors.js";
+import type { Channel } from "@octopii/rpc/channel";
+import { createFiles, type FileBackend } from "../protocol/create-files.js";
+import { fileCallMethod, type OpenRequest, openFileMethod } from "../protocol/file-methods.js";
+import { maxCallTimeoutMs } from "../protocol/retry.js";
+import { createOpenTimeoutError } from "../types/errors.js";
 import type { Files } from "../types/files.js";
 import type { ClientContext } from "./client-context.js";
+import { ClientPutter } from "./client-putter.js";
 
 /**
- * Sends each call to one node, which runs it. The channel repeats a put or a delete only if it is
- * known to have had no effect, because a second node would take it for a new call.
+ * Sends each call to one node, which runs it. The channel repeats a delete only if it is known to
+ * have had no effect, because a second node would take it for a new call.
  */
-export function createClientFiles(
-  channel: CallTarget<ChannelCallOptions>,
-  { requestTimeoutMs, scheduler }: ClientContext,
-): Files {
+export function createClientFiles(channel: Channel, context: ClientContext): Files {
+  const { requestTimeoutMs, scheduler } = context;
+  const putter = new ClientPutter(channel, context);
   const open = (request: OpenRequest, signal: AbortSignal) =>
     channel.stream(openFileMethod, [{ timeoutMs: requestTimeoutMs, ...request }], {
       idempotent: true,
@@ -46,7 +38,7 @@ export function createClientFiles(
       unlink();
     }
   }
-  return createFiles({
+  const backend: FileBackend = {
     call: ({ timeoutMs = requestTimeoutMs, ...call }, signal) =>
       channel.call(fileCallMethod, call, {
         timeoutMs: Math.min(timeoutMs, maxCallTimeoutMs),
@@ -59,45 +51,7 @@ export function createClientFiles(
       const needsTimer = id === undefined && timeoutMs < requestTimeoutMs;
       return needsTimer ? openWithin(timeoutMs, request, signal) : open(request, signal);
     },
-    async put(name, source, { signal, onProgress, replace, timeoutMs = requestTimeoutMs }) {
-      const request = { name, replace, timeoutMs, wantsProgress: onProgress !== undefined };
-      const read: SourceState = { errors: [], isUnfinished: !ArrayBuffer.isView(source) };
-      // The channel can send an array again, on another node.
-      const messages = ArrayBuffer.isView(source)
-        ? [request, ...splitBytes(source)]
-        : prependRequest(request, source, read);
-      try {
-        for await (const reply of channel.stream(putFileMethod, messages, signal && { signal })) {
-          if ("checksum" in reply) return reply;
-          onProgress?.(reply);
-        }
-      } catch (error) {
-        // RPC wraps the source's error, and cannot know that a put without its end has no effect.
-        if (read.errors.length > 0) throw read.errors[0];
-        throw read.isUnfinished ? withOutcome(error, "failed") : error;
-      }
-      const message = "The node ended the put without a result. Check the file with stat().";
-      throw new CoreError("OCTOPII_INTERNAL", message, { outcome: "unknown" });
-    },
-  });
-}
-
-interface SourceState {
-  readonly errors: unknown[];
-  isUnfinished: boolean;
-}
-
-async function* prependRequest(
-  request: PutRequest,
-  source: AsyncIterable<Uint8Array>,
-  state: SourceState,
-): AsyncGenerator<PutRequest | Uint8Array, void, void> {
-  yield request;
-  try {
-    for await (const chunk of source) yield* splitBytes(chunk);
-    state.isUnfinished = false;
-  } catch (error) {
-    state.errors.push(error);
-    throw error;
-  }
+    put: (name, source, options) => putter.put(name, source, options),
+  };
+  return createFiles(backend, scheduler);
 }

@@ -1,6 +1,7 @@
 import { PendingWork, settlesWithin } from "@octopii/common";
 import type { Lifecycle } from "../context/lifecycle.js";
 import { createNodeContext, type NodeContext } from "../context/node-context.js";
+import { RunningTransfers } from "../context/running-transfers.js";
 import { type EmbeddedNodeDependencies, resolveDependencies } from "../options/dependencies.js";
 import { RetryContext } from "../protocol/retry.js";
 import { LeaderPolls } from "../rpc/leader-polls.js";
@@ -16,6 +17,9 @@ import { LeaderTasks } from "./leader-tasks.js";
 import { getStatus } from "./node-status.js";
 import { openNode, type RunningNode } from "./open-node.js";
 
+/** How long `close()` waits for the running puts and reads of files. */
+const maxTransfersMs = 5_000;
+
 /**
  * Starts and closes a node, decides whether it accepts a call, and gives each call its deadline and
  * retries. `openNode` opens the components.
@@ -26,6 +30,7 @@ export class NodeLifecycle implements Lifecycle<RunningNode> {
   readonly leaderTasks: LeaderTasks;
   /** The proposals and queries that `close()` waits for. */
   readonly pending: PendingWork = new PendingWork();
+  readonly transfers: RunningTransfers;
   readonly leaderPolls: LeaderPolls;
   running: RunningNode | null = null;
   isAccepting = true;
@@ -37,6 +42,7 @@ export class NodeLifecycle implements Lifecycle<RunningNode> {
     const dependencies = resolveDependencies(provided, config, () => this.close());
     const { scheduler } = dependencies;
     this.context = createNodeContext(config, dependencies);
+    this.transfers = new RunningTransfers(this.context);
     this.services = new ServiceRegistry(dependencies);
     this.leaderTasks = new LeaderTasks(this.context);
     this.leaderPolls = new LeaderPolls(() => this.status(), this.context.events.emitter, scheduler);
@@ -98,6 +104,9 @@ export class NodeLifecycle implements Lifecycle<RunningNode> {
     const { config, lane, dependencies } = this.context;
     // The last quarter is for closing the connections and the files.
     const uploadDeadline = dependencies.clock.now() + 0.75 * config.closeTimeoutMs;
+    // The backup needs some of that time for the puts that end last.
+    const transfersMs = Math.min(maxTransfersMs, 0.625 * config.closeTimeoutMs);
+    const transfersDeadline = dependencies.clock.now() + transfersMs;
     this.leaderPolls.close();
     this.running?.releaseLeader?.close();
     this.#closed.abort(closedNodeError());
@@ -107,6 +116,11 @@ export class NodeLifecycle implements Lifecycle<RunningNode> {
     if (this.leaderTasks.isRunning) await tasksEnded;
     if (this.running === null) this.isAccepting = false;
     else await drainNode(this.running, this);
+    // The continuous backup keeps uploading meanwhile.
+    await this.transfers.drain(
+      transfersDeadline,
+      () => this.running?.group.raft.stoppedBy === null,
+    );
     await this.running?.continuousBackup?.flush(uploadDeadline);
     this.context.retryTimers.close(closedNodeError());
     this.running?.forwarder.close(closedNodeError("unknown"));

@@ -8,22 +8,21 @@ import {
   checkArgument,
   checkOptions,
   createArgumentError,
-  findBytesError,
   integer,
   onAbort,
   rule,
   toAbortError,
   withSource,
 } from "@octopii/common";
+import type { Scheduler } from "@octopii/interfaces";
 import { CoreError } from "../types/errors.js";
 import type { FileInfo, Files, PutOptions } from "../types/files.js";
 import { callRules } from "./call-rules.js";
 import { isRetryable } from "./error-mapping.js";
 import { type FileRecord, maxNameBytes, toFileInfo } from "./file-entry.js";
 import type { FileCall, OpenRequest } from "./file-methods.js";
+import { PutSource } from "./put-source.js";
 import { checkCallOptions } from "./retry.js";
-
-export type PutSource = Uint8Array | AsyncIterableIterator<Uint8Array>;
 
 /** Runs valid calls: on this node, or for a client on any node. */
 export interface FileBackend {
@@ -49,17 +48,17 @@ const aSource = rule(
 );
 
 /** Returns the public API, which validates each call. Nodes and clients share it. */
-export function createFiles(backend: FileBackend): Files {
+export function createFiles(backend: FileBackend, scheduler: Scheduler): Files {
   return {
     async put(name, source, options = {}) {
       checkArgument("files.put()", "source", source, aSource);
-      const put = (taken: PutSource): Promise<FileInfo> => {
+      const put = (taken: Uint8Array | AsyncIterator<Uint8Array>): Promise<FileInfo> => {
         checkName("files.put()", name);
         checkCall("files.put()", options, putRules);
-        return backend.put(name, taken, options);
+        return backend.put(name, new PutSource(taken, scheduler), options);
       };
       if (ArrayBuffer.isView(source)) return put(source);
-      return withSource("files.put()", source, (taken) => put(checkChunks(taken)));
+      return withSource("files.put()", source, put);
     },
     async open(name, options = {}) {
       checkName("files.open()", name);
@@ -101,15 +100,7 @@ function checkCall(call: string, options: PutOptions, rules: typeof writeRules):
   checkCallOptions({ signal: options.signal, timeoutMs: options.timeoutMs } as PutOptions);
 }
 
-async function* checkChunks(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const chunk of source) {
-    const invalid = findBytesError("Each chunk of the source of files.put()", chunk);
-    if (invalid !== null) throw invalid;
-    yield chunk;
-  }
-}
-
-/** Resolves once the first block is at hand, so that the caller can still send an error instead. */
+/** Resolves once the first bytes are at hand, so that the caller can still send an error instead. */
 async function openStream(
   backend: FileBackend,
   request: OpenRequest,
@@ -125,6 +116,8 @@ async function openStream(
   try {
     const file = toFileInfo((await messages.next()).value as FileRecord);
     stream = new Readable({
+      // Every chunk fills the buffer, so a stream that nobody reads holds only one.
+      highWaterMark: 1,
       read() {
         messages.next().then(
           ({ done, value }) => this.push(done ? null : value),
@@ -147,27 +140,31 @@ async function openStream(
   }
 }
 
-/**
- * Yields the record, then the bytes. After an outage, it continues as long as each attempt gets
- * some.
- */
+/** A member may close between a file's record and its first bytes. */
+const maxEmptyAttempts = 3;
+
+/** Yields the record, then the bytes. After an outage, it continues while attempts get some. */
 async function* readWithResume(
   backend: FileBackend,
   request: OpenRequest,
   signal: AbortSignal,
 ): AsyncGenerator<FileRecord | Uint8Array, void, void> {
   let { start, id } = request;
-  for (let attemptStart = -1; ; attemptStart = start) {
+  for (let emptyAttempts = 0; ; emptyAttempts++) {
+    let hasOpened = false;
     try {
       for await (const message of backend.open({ ...request, start, id }, signal)) {
-        if (ArrayBuffer.isView(message)) start += message.length;
-        else if (id === undefined) id = message.id;
+        hasOpened = true;
+        if (ArrayBuffer.isView(message)) {
+          start += message.length;
+          emptyAttempts = 0;
+        } else if (id === undefined) id = message.id;
         else continue;
         yield message;
       }
       return;
     } catch (error) {
-      if (id === undefined || start === attemptStart || !isRetryable(error, true)) throw error;
+      if (!hasOpened || emptyAttempts >= maxEmptyAttempts || !isRetryable(error, true)) throw error;
       if (start > (request.end ?? start)) return;
     }
   }

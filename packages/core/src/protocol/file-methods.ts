@@ -61,6 +61,10 @@ export interface OpenRequest extends FileRequest {
 export interface PutRequest extends FileRequest {
   readonly replace?: boolean | undefined;
   readonly wantsProgress?: boolean;
+  /** Requests a {@link Pulse} at this interval, and with `wantsProgress` also at the start. */
+  readonly pulseMs?: number;
+  /** Whether pulses suffice. A node that has no pulses ignores it, and sends the progress. */
+  readonly isQuiet?: boolean;
 }
 
 /** A message of bytes whose buffer RPC takes over. See {@link handOver}. */
@@ -87,8 +91,20 @@ export function freeMessage(message: Uint8Array): void {
   if (message.length >= minFreedBytes) freeBuffer(message.buffer);
 }
 
+/** Yields messages of bytes, and frees each when its reader, which must copy it, takes the next. */
+export async function* freeEach(messages: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const message of messages) {
+    yield message;
+    freeMessage(message);
+  }
+}
+
 const contentPrefix = Uint8Array.of(0);
 const noPrefix = new Uint8Array(0);
+
+/** Shows that the node has accepted a put, and is still running it. */
+export type Pulse = { readonly type: "pulse" };
+export type PutReply = Pulse | PutProgress | FileInfo;
 
 /**
  * Encodes a header as CBOR, and bytes as a 0 followed by them. CBOR would copy the bytes once more
@@ -116,7 +132,7 @@ function takeOver(prefix: Uint8Array, value: object): MessageParts | null {
 
 export const fileCallMethod: Method<FileCall, unknown> = defineCborMethod("octopii.file");
 
-/** Streams the file's record, once its first block is at hand, and then its bytes. */
+/** Streams the file's record, once its first bytes are at hand, and then its bytes. */
 export const openFileMethod: StreamMethod<OpenRequest, FileRecord | Uint8Array> = defineStream(
   "octopii.file-open",
   {
@@ -127,11 +143,13 @@ export const openFileMethod: StreamMethod<OpenRequest, FileRecord | Uint8Array> 
 );
 
 /** Takes the request and then the bytes. Streams the progress, and then the result. */
-export const putFileMethod: StreamMethod<PutRequest | Uint8Array, PutProgress | FileInfo> =
-  defineStream("octopii.file-put", {
+export const putFileMethod: StreamMethod<PutRequest | Uint8Array, PutReply> = defineStream(
+  "octopii.file-put",
+  {
     request: createContentCodec<PutRequest>(),
     response: cborCodec(),
-  });
+  },
+);
 
 /** See `Client.listMissingFilesAt`. */
 export const missingFilesMethod: Method<void, (FileInfo & { readonly isLost: boolean })[]> =
@@ -141,7 +159,10 @@ export const missingFilesMethod: Method<void, (FileInfo & { readonly isLost: boo
 export type WantedFile = FileContent & { readonly node?: NodeId };
 /** `bytes` is the whole content of a small file, which saves the fetch. */
 export type HoldRequest = WantedFile & { readonly bytes?: Uint8Array };
-export type HoldState = Pick<PutProgress, "bytes" | "isDurable">;
+export interface HoldState extends Pick<PutProgress, "bytes" | "isDurable"> {
+  /** Set if the member first has to store this many bytes of earlier puts. */
+  readonly backlogBytes?: number;
+}
 /** `end` is exclusive. */
 export type CopyRequest = FileContent & { readonly start: number; readonly end: number };
 

@@ -30,8 +30,8 @@ export interface PutOptions {
   /** Rejects the call with the signal's reason. In its last step, the put may still take effect. */
   readonly signal?: AbortSignal;
   /**
-   * How long the cluster may make no progress. It limits neither the whole transfer nor the wait
-   * for the source. Default: `requestTimeoutMs` of the node or client.
+   * How long the cluster may make no progress. It does not limit the whole transfer, or the wait
+   * for the source, for earlier puts of a burst or for a change of voters. Default: `requestTimeoutMs` of the node or client.
    */
   readonly timeoutMs?: number;
   /** Called for each voter that copies the file, until the call settles. A throw fails the put. */
@@ -71,13 +71,14 @@ export interface ListFilesOptions extends FileReadOptions {
 export interface Files {
   /**
    * Stores a file. Resolves once a majority of the voters has fsynced it and its name has
-   * committed. The other members fetch it in the background. A client's put fails if its node does.
-   * Putting the same content again is safe.
+   * committed. The other members fetch it in the background. If a client's node fails, the put moves
+   * to another one, unless its end was sent or its stream cannot be read again. Putting the same
+   * content again is safe.
    * @param source - Bytes, which must not change until the call settles, or an async iterable of
    *   bytes, such as a Node.js or web stream. The call closes it, and throws its error unchanged.
-   * @throws {CoreError} `FILE_EXISTS`, `TOO_LARGE`, or `NO_SPACE` if this node or too many voters
-   *   would be left with less than twice `minFreeBytes`. Unless `outcome` is `unknown`, nothing has
-   *   changed.
+   * @throws {CoreError} `FILE_EXISTS`, `TOO_LARGE`, `INVALID_INPUT` if the bytes change during the
+   *   call, or `NO_SPACE` if this node or too many voters would be left with less than twice
+   *   `minFreeBytes`. Unless `outcome` is `unknown`, nothing has changed.
    */
   put(
     name: string,

@@ -198,29 +198,6 @@ it("fails a whole queue of puts within two timeouts of an outage", async () => {
   await expect(run(files.put("f", small))).rejects.toMatchObject({ outcome: "failed" });
 });
 
-it("runs a put beside hundreds of stalled sources", async () => {
-  const { files, world, countCopies } = await setUp("follower");
-  const content = createContent(50_000);
-  const active = new PassThrough();
-  active.write(content);
-  files.put("active", active).catch(() => undefined);
-  await world.runFor(100);
-  async function* stall() {
-    yield content;
-    await new Promise(() => undefined);
-  }
-  for (let at = 0; at < 260; at++) files.put(`${at}`, stall()).catch(() => undefined);
-  // While one source delivers, the others may only be slow, so the open files stay limited.
-  for (let step = 0; step < 5; step++) {
-    active.write(small);
-    await world.runFor(3_000);
-  }
-  expect(Math.max(...countCopies())).toBe(256);
-  void files.put("f", content);
-  await world.runFor(21_000);
-  expect(await world.runUntilSettled(files.stat("f"))).toMatchObject({ size: 50_000 });
-});
-
 it("removes a deleted file while the scrub is reading it", async () => {
   const { files, run, world, countCopies } = await setUp("leader");
   await run(files.put("f", createContent(16 * mib)));

@@ -69,8 +69,10 @@ it("puts on a majority beside a full member, which raises an alarm and catches u
 });
 
 it("drops the staged file of a dead node, but not that of a slow put", async () => {
-  const options = { tuning: { shippingLane: { maxBytesPerSecond: 50_000 } } };
-  const { run, leader, follower, world, crash, countCopies } = await startFiles({ options });
+  // The copies to both other members share the rate, so they take over 40 seconds.
+  const { run, leader, follower, world, crash, countCopies } = await startFiles({
+    options: slowCopies,
+  });
   const { id, files } = follower();
   await run(files.put("slow", large));
   void files.put("dead", large);

@@ -14,6 +14,8 @@ export interface FileParts extends NodeParts {
 export interface PutLimits {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
+  /** Aborts `signal`. */
+  readonly fail: (error: unknown) => void;
   readonly onProgress: (progress: PutProgress) => void;
 }
 
@@ -47,10 +49,12 @@ export async function collectMajority(
           ? files.hold(request)
           : memberCalls.requireRoute(member).call(holdMethod, request, { timeoutMs: holdMs }));
         const hasAdvanced = state.bytes > copy.bytes || state.isDurable;
+        const isCatchingUp = (state.backlogBytes ?? Infinity) < (copy.backlogBytes ?? 0);
         copy = { ...state, bytes: Math.max(state.bytes, copy.bytes) };
         copies.set(member, copy);
-        if (hasAdvanced) idleMs = 0;
-        if (hasAdvanced && isRunning) onProgress({ member, size: request.size, ...copy });
+        if (hasAdvanced || isCatchingUp) idleMs = 0;
+        const { bytes, isDurable } = copy;
+        if (hasAdvanced && isRunning) onProgress({ member, bytes, size: request.size, isDurable });
       } catch (error) {
         copy.error = toCallerError(error);
         wake();

@@ -1,48 +1,29 @@
 import { hash } from "node:crypto";
-import {
-  concatBytes,
-  copyBytes,
-  linkSignals,
-  orAborted,
-  quoteStart,
-  Semaphore,
-  settlesWithin,
-  toAbortError,
-} from "@octopii/common";
+import { orAborted, quoteStart, Semaphore, toAbortError } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
 import type { Lifecycle } from "../../context/lifecycle.js";
-import type { PutSource } from "../../protocol/create-files.js";
 import { encodeFileEntry, orderVersion } from "../../protocol/envelope.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import {
   type FileContent,
   type FileEntry,
   getStageIndex,
-  maxFileBytes,
   type StageEntry,
   toFileInfo,
 } from "../../protocol/file-entry.js";
-import { splitBytes } from "../../protocol/file-methods.js";
+import type { PutSource } from "../../protocol/put-source.js";
 import {
   type AttemptLimits,
   maxRetryDelayMs,
   RetryState,
   withOutcome,
 } from "../../protocol/retry.js";
+import { watchProgress } from "../../protocol/watch-progress.js";
 import { maxFiles } from "../../replication/file-catalog.js";
-import { blockBytes } from "../../storage/files/blocks.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { FileInfo, PutOptions, PutProgress } from "../../types/files.js";
 import type { Proposer } from "../proposer.js";
 import { collectMajority, type FileParts, type PutLimits } from "./collect-majority.js";
-
-/** A file up to this size stays in memory, and reaches the voters inside the `hold` call. */
-const maxInlineBytes = 48 * 1024;
-/**
- * If all sources that count against the limit are silent for this long, they stop counting. One
- * silent source may only be waiting for the others, with which it shares a disk or a connection.
- */
-const stalledMs = 10_000;
 
 /** The content of a put. Without `bytes`, it is in the incoming file of the put's tag. */
 type Received = Omit<FileContent, "id"> & { readonly bytes?: Uint8Array };
@@ -56,11 +37,9 @@ const ignore = (): void => undefined;
 export class FilePutter {
   readonly #life: Lifecycle<FileParts>;
   readonly #proposer: Proposer;
-  /** A burst waits here, outside its timeout. */
-  readonly #receiving = new Semaphore(256);
-  readonly #replicating = new Semaphore(64);
-  /** The number of chunks that the puts in {@link #receiving} have read. */
-  #chunkCount = 0;
+  /** A burst waits here, outside its timeout. A small file does not wait for large ones. */
+  readonly #smallTurns = new Semaphore(256);
+  readonly #largeTurns = new Semaphore(64);
   /** When the cluster last advanced any put. */
   #progressAt = -Infinity;
   /** The error of the last put that has timed out since then. */
@@ -110,13 +89,23 @@ export class FilePutter {
   }
 
   async put(name: string, source: PutSource, options: PutOptions): Promise<FileInfo> {
-    const { config, clock } = this.#life.context;
     const parts = this.#life.expectRunning();
-    const stop = new AbortController();
-    const unlink = linkSignals(stop, options.signal, parts.files.closed);
+    const run = (stop: AbortController) => this.#put(parts, name, source, options, stop);
+    return this.#life.transfers.runPut([options.signal, parts.files.closed], run);
+  }
+
+  async #put(
+    parts: FileParts,
+    name: string,
+    source: PutSource,
+    options: PutOptions,
+    stop: AbortController,
+  ): Promise<FileInfo> {
+    const { config, clock } = this.#life.context;
     const limits: PutLimits = {
       timeoutMs: options.timeoutMs ?? config.requestTimeoutMs,
       signal: stop.signal,
+      fail: (error) => stop.abort(error),
       onProgress(progress) {
         try {
           options.onProgress?.(progress);
@@ -129,9 +118,10 @@ export class FilePutter {
     let received: Received | undefined;
     try {
       await this.#expectVersion(parts, limits);
-      received = await this.#receive(parts, tag, readSource(source, stop.signal), limits);
+      received = await this.#receive(parts, tag, source, limits);
       const { bytes, ...content } = received;
-      await this.#waitForTurn(limits);
+      const turns = bytes === undefined ? this.#largeTurns : this.#smallTurns;
+      await this.#waitForTurn(turns, limits);
       const createdAt = Math.floor(clock.wallTime());
       const stage: StageEntry = {
         type: "stage",
@@ -141,13 +131,16 @@ export class FilePutter {
         createdAt,
         node: config.id,
       };
-      await this.#replicate(parts, stage, bytes, options.replace === true, limits);
+      try {
+        await this.#replicate(parts, stage, bytes, options.replace === true, limits);
+      } finally {
+        turns.release();
+      }
       return toFileInfo(stage);
     } catch (error) {
-      if (received?.bytes === undefined) await parts.files.copies.discard(tag);
+      if (received !== undefined && received.bytes === undefined)
+        await this.#watchDisk(parts, limits, () => parts.files.copies.discard(tag)).catch(ignore);
       throw options.signal?.aborted ? toAbortError(options.signal.reason) : error;
-    } finally {
-      unlink();
     }
   }
 
@@ -159,13 +152,13 @@ export class FilePutter {
   }
 
   /** During an outage, each batch of a long queue would otherwise wait for a timeout of its own. */
-  async #waitForTurn({ timeoutMs, signal }: PutLimits): Promise<void> {
+  async #waitForTurn(turns: Semaphore, { timeoutMs, signal }: PutLimits): Promise<void> {
     const { clock } = this.#life.context;
     const queuedAt = clock.now();
-    await this.#replicating.acquire(signal);
+    await turns.acquire(signal);
     const idleMs = clock.now() - Math.max(queuedAt, this.#progressAt);
     if (this.#outage === undefined || idleMs <= timeoutMs) return;
-    this.#replicating.release();
+    turns.release();
     throw new CoreError(this.#outage.code, this.#outage.message, { cause: this.#outage });
   }
 
@@ -175,57 +168,46 @@ export class FilePutter {
   }
 
   async #receive(
-    { files }: FileParts,
+    parts: FileParts,
     tag: string,
-    chunks: AsyncGenerator<Uint8Array, void, void>,
-    { signal, onProgress }: PutLimits,
+    source: PutSource,
+    limits: PutLimits,
   ): Promise<Received> {
-    const head: Uint8Array[] = [];
-    for (let size = 0; size <= maxInlineBytes;) {
-      const { done, value } = await chunks.next();
-      if (done) {
-        const bytes = concatBytes(head);
-        return { size, checksum: hash("sha256", bytes, "hex"), bytes };
-      }
-      size += value.length;
-      // The source may reuse its buffer for the next chunk.
-      head.push(size <= maxInlineBytes ? copyBytes(value) : value);
-    }
-    let hasPermit = true;
-    const release = (): void => {
-      if (hasPermit) this.#receiving.release();
-      hasPermit = false;
+    const { files, config } = parts;
+    const { signal, onProgress } = limits;
+    const bytes = await source.readInline(signal);
+    if (bytes !== null)
+      return { size: bytes.length, checksum: hash("sha256", bytes, "hex"), bytes };
+    const onBytes = (bytes: number): void =>
+      onProgress({ member: config.id, bytes, size: null, isDurable: false });
+    const receive = async (): Promise<Received> => {
+      await files.load();
+      return files.track(() => files.copies.receive(tag, source.read(signal), { signal, onBytes }));
     };
-    const isStalled = (next: Promise<unknown>): Promise<boolean> => this.#isStalled(next);
-    async function* all(): AsyncGenerator<Uint8Array, void, void> {
-      yield* head.splice(0);
-      while (hasPermit) {
-        const next = chunks.next();
-        if (await isStalled(next)) release();
-        const { done, value } = await next;
-        if (done) return;
-        yield value;
-      }
-      yield* chunks;
-    }
-    const member = this.#life.context.config.id;
-    const onBytes = (bytes: number) => onProgress({ member, bytes, size: null, isDurable: false });
-    await files.load();
-    await this.#receiving.acquire(signal);
-    const received = files.track(() => files.copies.receive(tag, all(), { signal, onBytes }));
-    return received.finally(release);
+    return this.#watchDisk(parts, limits, receive, source);
   }
 
-  /** Resolves with false once `next` has a chunk, and with true if no source has one in time. */
-  async #isStalled(next: Promise<unknown>): Promise<boolean> {
-    const { scheduler } = this.#life.context;
-    for (let seen = -1; seen !== this.#chunkCount;) {
-      seen = this.#chunkCount;
-      if (!(await settlesWithin(next, stalledMs, scheduler))) continue;
-      this.#chunkCount++;
-      return false;
-    }
-    return true;
+  /**
+   * Fails the put if this node's disk finishes nothing for `timeoutMs`. Other puts' writes count,
+   * because this one may be waiting behind them. `work` may then continue, and must clean up.
+   */
+  async #watchDisk<Result>(
+    { files, scheduler, config }: FileParts,
+    { timeoutMs, fail }: PutLimits,
+    work: () => Promise<Result>,
+    source?: PutSource,
+  ): Promise<Result> {
+    const { diskLoad } = files.copies;
+    const hung = new AbortController();
+    const getProgress = (): number =>
+      source?.isWaiting ? Number.NaN : diskLoad.finishedOperations;
+    const stopWatching = watchProgress(scheduler, timeoutMs, getProgress, (part) => {
+      if (part < 1) return;
+      const message = `The disk of node ${config.id} has stored nothing for ${timeoutMs} ms. Check the disk, or raise timeoutMs.`;
+      hung.abort(new CoreError("OCTOPII_TIMEOUT", message));
+      fail(hung.signal.reason);
+    });
+    return orAborted(work(), hung.signal).finally(stopWatching);
   }
 
   async #replicate(
@@ -253,7 +235,7 @@ export class FilePutter {
       if (!replace && (group.stateMachine.files.find(name)?.checksum ?? checksum) !== checksum)
         throw createExistsError(name);
       const file = { id, size, checksum };
-      if (bytes === undefined) await files.adopt(file);
+      if (bytes === undefined) await this.#watchDisk(parts, limits, () => files.adopt(file));
       const onProgress = (progress: PutProgress): void => {
         this.#recordProgress();
         limits.onProgress(progress);
@@ -275,30 +257,7 @@ export class FilePutter {
     } finally {
       files.claims.delete(tag);
       this.#life.pending.end();
-      this.#replicating.release();
     }
-  }
-}
-
-/** Yields the source in parts of at most a block, so that an abort takes effect between them. */
-async function* readSource(
-  source: PutSource,
-  signal: AbortSignal,
-): AsyncGenerator<Uint8Array, void, void> {
-  const next = async (): Promise<Uint8Array | undefined> =>
-    ArrayBuffer.isView(source) ? undefined : (await orAborted(source.next(), signal)).value;
-  let size = 0;
-  for (
-    let chunk = ArrayBuffer.isView(source) ? source : await next();
-    chunk;
-    chunk = await next()
-  ) {
-    size += chunk.length;
-    if (size > maxFileBytes) {
-      const message = `The file has more than ${maxFileBytes} bytes, which is the limit. Split it.`;
-      throw new CoreError("OCTOPII_TOO_LARGE", message);
-    }
-    yield* splitBytes(chunk, blockBytes);
   }
 }
 

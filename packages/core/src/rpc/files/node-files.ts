@@ -1,8 +1,10 @@
 import { linkSignals, quoteStart, settlesWithin } from "@octopii/common";
+import { listMembers } from "@octopii/raft";
 import type { Lifecycle } from "../../context/lifecycle.js";
-import type { FileBackend, PutSource } from "../../protocol/create-files.js";
+import type { FileBackend } from "../../protocol/create-files.js";
 import { type FileRecord, toFileInfo } from "../../protocol/file-entry.js";
 import type { FileCall, FileRequest, OpenRequest } from "../../protocol/file-methods.js";
+import type { PutSource } from "../../protocol/put-source.js";
 import { type AttemptLimits, type RetryContext, RetryState } from "../../protocol/retry.js";
 import type { FileCatalog } from "../../replication/file-catalog.js";
 import { readIndexForClient } from "../../replication/read-index.js";
@@ -65,7 +67,16 @@ export class NodeFiles implements FileBackend {
     throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "unknown" });
   }
 
-  async *open(request: OpenRequest, signal: AbortSignal): AsyncGenerator<FileRecord | Uint8Array> {
+  open(request: OpenRequest, signal: AbortSignal): AsyncGenerator<FileRecord | Uint8Array> {
+    const { group } = this.#life.expectRunning();
+    const mustMove = (): boolean =>
+      this.#isRemote &&
+      !this.#life.isAccepting &&
+      listMembers(group.raft.status().configuration).length > 1;
+    return this.#life.transfers.runRead(this.#read(request, signal), mustMove);
+  }
+
+  async *#read(request: OpenRequest, signal: AbortSignal): AsyncGenerator<FileRecord | Uint8Array> {
     const { name, start, end: last = Infinity } = request;
     const attempts = this.#createAttempts(request, signal);
     const attempt = async (limits: AttemptLimits) => {
@@ -82,7 +93,8 @@ export class NodeFiles implements FileBackend {
     const { file, chunks, first } = await attempts.run(attempt, new RetryState(true));
     try {
       yield file;
-      if (!first.done) yield first.value;
+      // A paused stream must not keep the first chunk besides its current one.
+      if (first.length > 0) yield first.pop() as Uint8Array;
       yield* chunks;
     } catch (error) {
       // The caller resumes, and thereby learns whether the file is lost or was deleted.
@@ -101,14 +113,15 @@ export class NodeFiles implements FileBackend {
     range: { start: number; end: number; signal: AbortSignal },
     { timeoutMs }: AttemptLimits,
   ) {
-    const { files, scheduler } = this.#life.expectRunning();
+    const { files, scheduler } = this.#life.expectRunning(true);
     const reads = new Map<AsyncGenerator<Uint8Array, void, void>, AbortController>();
     const begin = async (isReversed: boolean) => {
       const stop = new AbortController();
       linkSignals(stop, range.signal);
       const chunks = files.reader.read(file, { ...range, signal: stop.signal, isReversed });
       reads.set(chunks, stop);
-      return { file, chunks, first: await chunks.next() };
+      const { done, value } = await chunks.next();
+      return { file, chunks, first: done ? [] : [value] };
     };
     const isInTime = (work: Promise<unknown>): Promise<boolean> =>
       settlesWithin(work, Math.ceil(timeoutMs / 2), scheduler);

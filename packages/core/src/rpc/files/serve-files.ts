@@ -1,34 +1,42 @@
 import { objectOrEmpty } from "@octopii/common";
+import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { RpcContext } from "@octopii/rpc";
 import { createFiles, type FileBackend } from "../../protocol/create-files.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
+import type { FileRecord } from "../../protocol/file-entry.js";
 import {
+  type CopyRequest,
   claimsMethod,
   copyMethod,
   type FileCall,
   fileCallMethod,
+  freeEach,
+  type HandOver,
   holdMethod,
   holdsAllMethod,
   missingFilesMethod,
   type OpenRequest,
   openFileMethod,
+  type PutReply,
   type PutRequest,
   putFileMethod,
-  splitBytes,
 } from "../../protocol/file-methods.js";
 import { CoreError } from "../../types/errors.js";
-import type { FileInfo, Files, PutOptions, PutProgress } from "../../types/files.js";
+import type { Files, PutOptions, PutProgress } from "../../types/files.js";
 import type { NodeOperation } from "../../types/operation.js";
 import { wrapHandler } from "../node-service.js";
 import type { FileParts } from "./collect-majority.js";
 
+const minPulseMs = 10;
+const maxPulseMs = 60_000;
+
 const operations = { stat: "readFile", list: "listFiles", delete: "deleteFile" } as const;
 
 /** Registers the handlers of the calls on files that clients and other members make. */
-export function serveFiles(node: FileParts, backend: FileBackend): void {
+export function serveFiles(node: FileParts, backend: FileBackend, expectOpen: () => unknown): void {
   const { config, dependencies, permissions, files: keeper } = node;
   const { router } = node.rpc;
-  const files = createFiles(backend);
+  const files = createFiles(backend, node.scheduler);
   function permit({ peer }: RpcContext, operation: NodeOperation, name: unknown): void {
     if (typeof name !== "string") throw createMalformedError();
     permissions.checkFileCall(peer, operation, name, dependencies.allowFileClients);
@@ -42,23 +50,27 @@ export function serveFiles(node: FileParts, backend: FileBackend): void {
     return type === "list" ? files.list({ ...options, prefix: name }) : files[type](name, options);
   }
   router.handle(fileCallMethod, wrapHandler(call));
-  router.handleStream(openFileMethod, (requests, context) =>
-    respond(requests, async function* (request: OpenRequest) {
-      permit(context, "readFile", request.name);
-      const { start, end = start } = request;
-      if (![start, end].every(Number.isSafeInteger) || start < 0) throw createMalformedError();
-      for await (const message of backend.open(request, context.signal))
-        yield* ArrayBuffer.isView(message) ? splitBytes(message, config.maxEntryBytes) : [message];
-    }),
+  router.handleStream<OpenRequest, FileRecord | Uint8Array | HandOver>(
+    openFileMethod,
+    (requests, context) =>
+      respond(requests, async function* (request: OpenRequest) {
+        permit(context, "readFile", request.name);
+        const { start, end = start } = request;
+        if (![start, end].every(Number.isSafeInteger) || start < 0) throw createMalformedError();
+        yield* keeper.sender.send(backend.open(request, context.signal), context.signal);
+      }),
   );
   router.handleStream(putFileMethod, (requests, context) =>
     respond(requests, (request, rest) => {
       permit(context, "putFile", (request as PutRequest).name);
-      return put(files, request as PutRequest, rest as AsyncIterable<Uint8Array>, context.signal);
+      // The client starts to use up its stream at the first reply, so a refusal must precede that.
+      expectOpen();
+      const call = { files, scheduler: node.scheduler, signal: context.signal };
+      return put(call, request as PutRequest, freeEach(rest as AsyncIterable<Uint8Array>));
     }),
   );
-  router.handleStream(copyMethod, (requests, { signal }) =>
-    respond(requests, (request) => keeper.reader.serve(request, signal)),
+  router.handleStream<CopyRequest, Uint8Array | HandOver>(copyMethod, (requests, { signal }) =>
+    respond(requests, (request) => keeper.sender.send(keeper.reader.readOwn(request), signal)),
   );
   router.handle(holdMethod, (request) => keeper.hold(request).catch(throwRpcError));
   router.handle(holdsAllMethod, (index) => keeper.holdsAll(config.id, index, { timeoutMs: 0 }));
@@ -89,34 +101,40 @@ async function* respond<Request, Response>(
   }
 }
 
-/**
- * Yields the latest progress of each member, so that a slow client queues none, then the result.
- */
+/** Yields the latest reply of each kind, so that a slow client queues none, then the result. */
 async function* put(
-  files: Files,
-  { name, replace = false, timeoutMs, wantsProgress }: PutRequest,
+  { files, scheduler, signal }: { files: Files; scheduler: Scheduler; signal: AbortSignal },
+  { name, replace = false, timeoutMs, wantsProgress, pulseMs, isQuiet }: PutRequest,
   source: AsyncIterable<Uint8Array>,
-  signal: AbortSignal,
-): AsyncGenerator<PutProgress | FileInfo, void, void> {
-  const latest = new Map<number, PutProgress>();
+): AsyncGenerator<PutReply, void, void> {
+  const latest = new Map<number | "pulse", PutReply>();
   let wake = (): void => undefined;
   let isSettled = false;
+  let timer: Timer | undefined;
+  const pulse = (isDue: boolean): void => {
+    const delayMs = Math.min(Math.max(pulseMs as number, minPulseMs), maxPulseMs);
+    timer = scheduler.setTimer(delayMs, () => pulse(true));
+    if (isDue) latest.set("pulse", { type: "pulse" });
+    wake();
+  };
   const onProgress = (progress: PutProgress): void => {
-    if (!wantsProgress) return;
+    if (!wantsProgress || isQuiet) return;
     latest.set(progress.member, progress);
     wake();
   };
   const onSettled = (): void => {
     isSettled = true;
+    timer?.cancel();
     wake();
   };
   const result = files.put(name, source, { replace, timeoutMs, signal, onProgress } as PutOptions);
+  if (Number.isFinite(pulseMs)) pulse(wantsProgress === true);
   result.then(onSettled, onSettled);
   while (!isSettled || latest.size > 0) {
     if (latest.size === 0) await new Promise<void>((resolve) => (wake = resolve));
-    for (const progress of latest.values()) {
-      latest.delete(progress.member);
-      yield progress;
+    for (const [kind, reply] of latest) {
+      latest.delete(kind);
+      yield reply;
     }
   }
   yield await result;

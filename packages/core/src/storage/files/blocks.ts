@@ -1,110 +1,127 @@
-import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { freeBytes, readU32, writeU32 } from "@octopii/common";
-import type { File, FileSystem } from "@octopii/interfaces";
+import type { File } from "@octopii/interfaces";
 import { type FileContent, getTag } from "../../protocol/file-entry.js";
 
-/**
- * The file's SHA-256 cannot verify a range. In a copy, each block of this size is therefore
- * followed by its CRC-32, as a little-endian u32. The last block may be shorter.
- */
+// The file's SHA-256 cannot verify a range. In a copy, each block is therefore followed by its
+// CRC-32, as a little-endian u32. The last block may be shorter.
+//
+// A reader that had to verify a whole block would have to hold it too. A copy of more than one
+// piece therefore ends with a table, which has the value of the block's CRC after each piece, as a
+// little-endian u32. The table only saves work: a reader can compute it from the block. Copies
+// without it thus stay readable, and a release that does not know it reads the others.
+
 export const blockBytes: number = 1024 * 1024;
-const storedBlockBytes = blockBytes + 4;
-/** Syncing as the file grows keeps the last fsync short, and with it the log's on the same disk. */
-const blocksPerSync = 16;
+export const pieceBytes: number = 64 * 1024;
+export const piecesPerBlock: number = blockBytes / pieceBytes;
+export const crcBytes = 4;
+/** A reader loads the table for at most 16 MiB at a time. */
+const maxLoadedCrcs = 256;
+/** The size of each read with which a reader computes a block's part of the table. */
+const scanBytes = 4 * pieceBytes;
 
 /** The CRC covers the tag and the position, so that a block from another place does not pass. */
-const computeCrc = (tag: string, block: number, bytes: Uint8Array): number =>
-  crc32(bytes, crc32(`${tag}/${block}`));
+export const getInitialCrc = (tag: string, block: number): number => crc32(`${tag}/${block}`);
 
-/** Returns a block in a buffer of its own, or null if it is damaged. */
-export async function readBlock(
-  copy: File,
-  { id, size }: FileContent,
-  block: number,
-): Promise<Uint8Array | null> {
-  const length = Math.min(blockBytes, size - block * blockBytes);
-  const stored = Buffer.allocUnsafeSlow(length + 4);
-  if ((await copy.read(stored, block * storedBlockBytes)) < stored.length) return null;
-  const bytes = stored.subarray(0, length);
-  return computeCrc(getTag(id), block, bytes) === readU32(stored, length) ? bytes : null;
+/** Returns the position in a copy of the content's byte at `offset`. */
+const locate = (offset: number): number => offset + crcBytes * Math.floor(offset / blockBytes);
+
+/** Returns the size of a copy. */
+export function measureCopy(size: number): number {
+  const pieces = Math.ceil(size / pieceBytes);
+  return size + crcBytes * (pieces <= 1 ? 1 : Math.ceil(size / blockBytes) + pieces);
 }
 
-/** Writes a copy, and hashes it. It fills one buffer while the disk takes the other. */
-export class BlockWriter {
-  readonly #file: File;
+export function encodeTable(crcs: readonly number[]): Uint8Array {
+  const table = new Uint8Array(crcBytes * crcs.length);
+  for (const [piece, crc] of crcs.entries()) writeU32(table, crcBytes * piece, crc);
+  return table;
+}
+
+/** Reads verified parts of one copy, in ascending order. Between two reads, it holds no content. */
+export class BlockReader {
+  readonly #copy: File;
   readonly #tag: string;
-  readonly #hasDurableWrites: boolean;
-  readonly #hash = createHash("sha256");
-  #buffer: Uint8Array;
-  #spare: Uint8Array | undefined;
-  #filled = 0;
-  #block = 0;
-  #writing: Promise<void> | undefined;
-  #syncing: Promise<void> | undefined;
+  readonly #size: number;
+  readonly #end: number;
+  /** A part of the table, which starts at the piece {@link #firstPiece}. */
+  #table: Uint8Array = new Uint8Array(0);
+  #firstPiece = 0;
+  #hasTable = true;
 
-  static async create(
-    fileSystem: FileSystem,
-    path: string,
-    tag: string,
-    maxBytes: number,
-  ): Promise<BlockWriter> {
-    // A file of one block takes one write, so a durable write saves the separate fsync.
-    const durableWrites = maxBytes <= blockBytes;
-    const file = await fileSystem.open(path, { mode: "create", durableWrites });
-    return new BlockWriter(file, tag, maxBytes, durableWrites);
+  /** @param end - The offset before which the last read ends. */
+  constructor(copy: File, { id, size }: FileContent, end: number) {
+    this.#copy = copy;
+    this.#tag = getTag(id);
+    this.#size = size;
+    this.#end = end;
   }
 
-  private constructor(file: File, tag: string, maxBytes: number, hasDurableWrites: boolean) {
-    this.#hasDurableWrites = hasDurableWrites;
-    this.#file = file;
-    this.#tag = tag;
-    this.#buffer = Buffer.allocUnsafeSlow(Math.min(maxBytes, blockBytes) + 4);
+  /**
+   * Returns the bytes from `start` to the end of at most `maxPieces` pieces, in a buffer of their
+   * own. Returns null if they are damaged.
+   */
+  async read(start: number, maxPieces: number): Promise<Uint8Array | null> {
+    const block = Math.floor(start / blockBytes);
+    const first = Math.floor(start / pieceBytes);
+    const blockEnd = Math.min(this.#size, (block + 1) * blockBytes);
+    const wantedEnd = Math.min(blockEnd, this.#end, (first + maxPieces) * pieceBytes);
+    const last = Math.ceil(wantedEnd / pieceBytes) - 1;
+    const from = first * pieceBytes;
+    const length = Math.min(blockEnd, (last + 1) * pieceBytes) - from;
+    const endsBlock = from + length === blockEnd;
+    const stored = Buffer.allocUnsafeSlow(length + (endsBlock ? crcBytes : 0));
+    const [count] = await Promise.all([
+      this.#copy.read(stored, locate(from)),
+      this.#loadTable(first, last),
+    ]);
+    if (count < stored.length) return null;
+    const isIntact = (): boolean => {
+      const before = from % blockBytes ? this.#getCrc(first - 1) : getInitialCrc(this.#tag, block);
+      const after = endsBlock ? readU32(stored, length) : this.#getCrc(last);
+      return before !== undefined && crc32(stored.subarray(0, length), before) === after;
+    };
+    if (!isIntact() && !((await this.#scanBlock(block, blockEnd)) && isIntact())) return null;
+    return stored.subarray(start - from, wantedEnd - from);
   }
 
-  /** Copies `chunk` into the block. Returns what does not fit until {@link flush} has resolved. */
-  add(chunk: Uint8Array): Uint8Array {
-    const count = Math.min(chunk.length, blockBytes - this.#filled);
-    this.#buffer.set(chunk.subarray(0, count), this.#filled);
-    this.#filled += count;
-    return chunk.subarray(count);
+  #getCrc(piece: number): number | undefined {
+    const at = crcBytes * (piece - this.#firstPiece);
+    return at >= 0 && at + crcBytes <= this.#table.length ? readU32(this.#table, at) : undefined;
   }
 
-  /** Starts to write the full block. A later call reports a failure. */
-  async flush(): Promise<void> {
-    const full = this.#buffer;
-    await this.#write();
-    this.#buffer = this.#spare ?? Buffer.allocUnsafeSlow(storedBlockBytes);
-    this.#spare = full;
-    if (this.#block % blocksPerSync !== 0) return;
-    await this.#syncing;
-    this.#syncing = this.#file.sync();
-    this.#syncing.catch(() => undefined);
+  async #loadTable(first: number, last: number): Promise<void> {
+    if (this.#size <= pieceBytes || !this.#hasTable || this.#getCrc(last) !== undefined) return;
+    const pieces = Math.ceil(this.#size / pieceBytes);
+    const firstPiece = Math.max(0, first - 1);
+    const count = Math.min(maxLoadedCrcs, Math.ceil(this.#end / pieceBytes) - firstPiece);
+    const table = new Uint8Array(crcBytes * count);
+    const position = measureCopy(this.#size) - crcBytes * (pieces - firstPiece);
+    this.#hasTable = (await this.#copy.read(table, position)) === table.length;
+    if (!this.#hasTable) return;
+    this.#table = table;
+    this.#firstPiece = firstPiece;
   }
 
-  /** Writes the last block, fsyncs the file, and returns its SHA-256. */
-  async finish(): Promise<string> {
-    await this.#write();
-    await Promise.all([this.#writing, this.#syncing]);
-    if (!this.#hasDurableWrites) await this.#file.sync();
-    return this.#hash.digest("hex");
-  }
-
-  async close(): Promise<void> {
-    await Promise.allSettled([this.#writing, this.#syncing]);
-    for (const buffer of [this.#buffer, this.#spare]) if (buffer !== undefined) freeBytes(buffer);
-    await this.#file.close();
-  }
-
-  async #write(): Promise<void> {
-    const bytes = this.#buffer.subarray(0, this.#filled);
-    this.#hash.update(bytes);
-    writeU32(this.#buffer, bytes.length, computeCrc(this.#tag, this.#block, bytes));
-    await this.#writing;
-    const stored = this.#buffer.subarray(0, bytes.length + 4);
-    this.#writing = this.#file.write([stored], this.#block * storedBlockBytes);
-    this.#writing.catch(() => undefined);
-    this.#block++;
-    this.#filled = 0;
+  /** Computes a block's part of the table. Returns false if the block is damaged. */
+  async #scanBlock(block: number, blockEnd: number): Promise<boolean> {
+    const buffer = Buffer.allocUnsafeSlow(scanBytes + crcBytes);
+    const crcs: number[] = [];
+    let crc = getInitialCrc(this.#tag, block);
+    let storedCrc: number | undefined;
+    for (let from = block * blockBytes; from < blockEnd; from += scanBytes) {
+      const length = Math.min(scanBytes, blockEnd - from);
+      const count = await this.#copy.read(buffer.subarray(0, length + crcBytes), locate(from));
+      for (let at = 0; at < length; at += pieceBytes) {
+        crc = crc32(buffer.subarray(at, Math.min(length, at + pieceBytes)), crc);
+        crcs.push(crc);
+      }
+      storedCrc = count < length + crcBytes ? undefined : readU32(buffer, length);
+    }
+    freeBytes(buffer);
+    if (crc !== storedCrc) return false;
+    this.#table = encodeTable(crcs);
+    this.#firstPiece = block * piecesPerBlock;
+    return true;
   }
 }

@@ -4,13 +4,9 @@ import { listMembers } from "@octopii/raft";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
 import type { NodeParts } from "../../context/node-parts.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
-import {
-  type CopyRequest,
-  copyMethod,
-  splitBytes,
-  type WantedFile,
-} from "../../protocol/file-methods.js";
+import { type CopyRequest, copyMethod, type WantedFile } from "../../protocol/file-methods.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
+import { blockBytes } from "./blocks.js";
 import type { CopyCleaner } from "./copy-cleaner.js";
 import type { CopyStore } from "./copy-store.js";
 
@@ -32,6 +28,12 @@ interface CopyReaderOwner {
   onDamage(id: string, error: unknown): void;
 }
 
+/**
+ * A read starts with one piece at a time, and takes this many while its caller consumes a block
+ * within {@link fastBlockMs}. Larger chunks cost less CPU. But a paused caller keeps its chunk, and
+ * a put sees its progress over a slow link only in whole chunks.
+ */
+const fastPieces = 4;
 const fastBlockMs = 200;
 const retryMs = 200;
 const maxRetries = 50;
@@ -111,16 +113,29 @@ export class CopyReader {
     }
   }
 
-  /** @throws {CoreError} `FILE_LOST` where this node's copy is missing or damaged. */
+  /**
+   * Reads this node's copy. Once it is open, the read needs nothing else, and outlives the node.
+   * @throws {CoreError} `FILE_LOST` where the copy is missing or damaged.
+   */
   async *readOwn({ start, end, ...file }: CopyRequest): Bytes {
+    const { clock } = this.#node;
     const { copies, cleaner, closed } = this.#owner;
     await this.#owner.load();
     if (!copies.has(file.id)) throw new CoreError("OCTOPII_CORE_FILE_LOST", "It has no copy.");
     const unpin = cleaner.pin(file.id);
     try {
-      for await (const block of copies.read(file, start, end)) {
-        closed.throwIfAborted();
-        yield block;
+      closed.throwIfAborted();
+      let pieces = 1;
+      let blockStartedAt = clock.now();
+      let takenBytes = 0;
+      for await (const chunk of copies.read(file, start, end, () => pieces)) {
+        takenBytes += chunk.length;
+        yield chunk;
+        if (clock.now() - blockStartedAt >= fastBlockMs) pieces = 1;
+        else if (takenBytes >= blockBytes) pieces = fastPieces;
+        else continue;
+        blockStartedAt = clock.now();
+        takenBytes = 0;
       }
     } catch (cause) {
       closed.throwIfAborted();
@@ -131,26 +146,6 @@ export class CopyReader {
       throw new CoreError("OCTOPII_CORE_FILE_LOST", "Its copy is damaged.");
     } finally {
       unpin();
-    }
-  }
-
-  /** Yields the messages of `copyMethod`, at no more than the shipping lane's rate. */
-  async *serve(request: CopyRequest, signal: AbortSignal): Bytes {
-    const { config, clock, scheduler } = this.#node;
-    const { maxBytesPerSecond } = this.#limits;
-    let owedMs = 0;
-    // A put sees progress only in whole messages, so they stay small unless the link is fast.
-    let isFast = false;
-    for await (const block of this.readOwn(request)) {
-      const startedAt = clock.now();
-      for (const message of splitBytes(block, isFast ? config.maxEntryBytes : 0)) {
-        yield message;
-        if (maxBytesPerSecond > 0) owedMs += (1_000 * message.length) / maxBytesPerSecond;
-        if (owedMs < 10) continue;
-        await sleep(scheduler, Math.round(owedMs), signal);
-        owedMs = 0;
-      }
-      isFast = clock.now() - startedAt < fastBlockMs;
     }
   }
 
@@ -168,14 +163,14 @@ export class CopyReader {
         if (closed.aborted) return;
         try {
           for await (const { length } of this.readOwn({ ...file, start: 0, end: file.size })) {
-            await sleep(scheduler, Math.max(minPauseMs, Math.ceil(length / bytesPerMs)), closed);
+            await sleep(scheduler, Math.ceil(length / bytesPerMs), closed);
             // A reader keeps a deleted copy on the disk, and this one may take hours.
-            if (catalog.isGone(file.id)) break;
+            if (closed.aborted || catalog.isGone(file.id)) break;
           }
         } catch {
           // `readOwn` has reported any damage.
-          await sleep(scheduler, minPauseMs, closed);
         }
+        await sleep(scheduler, minPauseMs, closed);
       }
       await sleep(scheduler, betweenPassesMs, closed);
     }

@@ -1,8 +1,9 @@
-import { getErrorCode, getErrorMessage, ifMissing } from "@octopii/common";
+import { getErrorCode, getErrorMessage, ifMissing, Semaphore } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { type FileContent, getStageIndex, getTag, isFileId } from "../../protocol/file-entry.js";
-import { CoreError } from "../../types/errors.js";
-import { BlockWriter, blockBytes, readBlock } from "./blocks.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
+import { BlockWriter, type BlockWriterSettings, type DiskLoad } from "./block-writer.js";
+import { BlockReader, measureCopy, pieceBytes } from "./blocks.js";
 import { FolderSyncer } from "./folder-syncer.js";
 import { SpaceBudget } from "./space-budget.js";
 
@@ -25,6 +26,15 @@ interface WriteOptions {
   readonly onBytes?: ((bytes: number) => void) | undefined;
 }
 
+interface WriteTarget extends Pick<BlockWriterSettings, "tag" | "turns"> {
+  readonly folder: string;
+  readonly path: string;
+  readonly expected?: FileContent;
+}
+
+/** The puts whose bytes may wait for the disk at once. The rest of a burst waits its turn. */
+const maxReceiving = 128;
+
 const ignore = (): void => undefined;
 
 /**
@@ -34,6 +44,8 @@ const ignore = (): void => undefined;
  */
 export class CopyStore {
   readonly space: SpaceBudget;
+  readonly diskLoad: DiskLoad = { busyWriters: 0, finishedOperations: 0 };
+  readonly #receiving = new Semaphore(maxReceiving);
   readonly #fileSystem: FileSystem;
   readonly #root: string;
   readonly #folders: FolderSyncer;
@@ -69,7 +81,7 @@ export class CopyStore {
         if (name.endsWith(".tmp")) await this.#fileSystem.remove(`${folder}/${name}`);
       // A process may have died before it synced a name, which a power loss could still remove.
       await this.#folders.make(folder);
-      await this.#folders.sync(folder);
+      await this.#folders.commit(folder);
       for (const name of names)
         if (isFileId(name) && this.#getFolder(name) === folder) this.#ids.add(name);
     }
@@ -90,14 +102,20 @@ export class CopyStore {
    */
   async write(file: FileContent, chunks: Chunks, options: WriteOptions = {}): Promise<void> {
     const folder = this.#getFolder(file.id);
-    const temporary = `${folder}/${file.id}.tmp`;
-    await this.#writeFile(folder, temporary, getTag(file.id), chunks, options, file);
-    await this.#commit(temporary, file.id);
+    const path = `${folder}/${file.id}.tmp`;
+    await this.#writeFile({ folder, path, tag: getTag(file.id), expected: file }, chunks, options);
+    await this.#commit(path, file.id);
   }
 
   /** Stores bytes that have no ID yet. Call {@link adopt} or {@link discard} next. */
-  receive(tag: string, chunks: Chunks, options: WriteOptions): Promise<Omit<FileContent, "id">> {
-    return this.#writeFile(`${this.#root}/incoming`, this.#getIncoming(tag), tag, chunks, options);
+  receive(
+    tag: string,
+    chunks: Chunks,
+    options: WriteOptions & { readonly signal: AbortSignal },
+  ): Promise<Omit<FileContent, "id">> {
+    const turns = { permits: this.#receiving, signal: options.signal };
+    const target = { folder: `${this.#root}/incoming`, path: this.#getIncoming(tag), tag, turns };
+    return this.#writeFile(target, chunks, options);
   }
 
   async adopt(id: string): Promise<void> {
@@ -110,39 +128,40 @@ export class CopyStore {
 
   /**
    * Yields the verified bytes from `start` up to, but not including, `end`. The caller owns them.
-   * @throws if the copy is missing, or at its first damaged block.
+   * It reads nothing ahead, so a caller that pauses holds only what it has taken.
+   * @param getPieces - Returns the size of the next read, in pieces.
+   * @throws if the copy is missing, or at its first damaged piece.
    */
-  async *read(file: FileContent, start = 0, end: number = file.size): AsyncGenerator<Uint8Array> {
+  async *read(
+    file: FileContent,
+    start: number,
+    end: number,
+    getPieces: () => number,
+  ): AsyncGenerator<Uint8Array> {
     if (start >= end) return;
     const path = `${this.#getFolder(file.id)}/${file.id}`;
     const handle = await this.#fileSystem.open(path, { mode: "read" });
-    const readPart = async (block: number): Promise<Uint8Array> => {
-      const bytes = await readBlock(handle, file, block);
-      if (bytes === null) throw new Error(`Block ${block} of ${path} is damaged.`);
-      return bytes.subarray(Math.max(0, start - block * blockBytes), end - block * blockBytes);
-    };
-    let block = Math.floor(start / blockBytes);
-    let next: Promise<Uint8Array> | null = readPart(block);
+    const reader = new BlockReader(handle, file, end);
     try {
-      while (next !== null) {
-        const bytes: Uint8Array = await next;
-        block++;
-        // The disk reads the next block while the caller uses this one.
-        next = block * blockBytes < end ? readPart(block) : null;
-        next?.catch(ignore);
+      for (let at = start; at < Math.min(end, file.size);) {
+        const bytes = await reader.read(at, getPieces());
+        if (bytes === null) throw new Error(`${path} is damaged at or after byte ${at}.`);
+        at += bytes.length;
         yield bytes;
       }
     } finally {
-      await next?.catch(ignore);
       await handle.close();
     }
   }
 
   /** The removal is durable, so that a purge can promise that deleted content is gone. */
   async remove(id: string): Promise<void> {
-    await this.#fileSystem.remove(`${this.#getFolder(id)}/${id}`).catch(ifMissing(undefined));
-    this.#ids.delete(id);
-    await this.#folders.sync(this.#getFolder(id)).catch(ifMissing(undefined));
+    const folder = this.#getFolder(id);
+    const remove = async (): Promise<void> => {
+      await this.#fileSystem.remove(`${folder}/${id}`).catch(ifMissing(undefined));
+      this.#ids.delete(id);
+    };
+    await this.#folders.commit(folder, remove).catch(ifMissing(undefined));
   }
 
   #getFolder(id: string): string {
@@ -158,54 +177,59 @@ export class CopyStore {
     const folder = this.#getFolder(id);
     try {
       await this.#folders.make(folder);
-      await this.#fileSystem.rename(temporary, `${folder}/${id}`);
-      await Promise.all([this.#folders.sync(folder), oldFolder && this.#folders.sync(oldFolder)]);
+      const rename = (): Promise<void> => this.#fileSystem.rename(temporary, `${folder}/${id}`);
+      let renamed: Promise<void> | undefined;
+      const folders = oldFolder === undefined ? [folder] : [folder, oldFolder];
+      await Promise.all(
+        folders.map((one) => this.#folders.commit(one, () => (renamed ??= rename()))),
+      );
     } catch (error) {
       this.#folders.forget();
       await this.#fileSystem.remove(temporary).catch(ignore);
       if (!this.has(id)) await this.remove(id).catch(ignore);
       throw toDiskError(error);
     }
+    this.diskLoad.finishedOperations++;
     this.#ids.add(id);
   }
 
   async #writeFile(
-    folder: string,
-    path: string,
-    tag: string,
+    { folder, path, expected, ...settings }: WriteTarget,
     chunks: Chunks,
     { signal, onBytes }: WriteOptions,
-    expected?: FileContent,
   ): Promise<Omit<FileContent, "id">> {
     const claim = this.space.claim();
-    let writer: BlockWriter | undefined;
+    // A file of one piece takes one write, so a durable write saves the separate fsync.
+    const hasDurableWrites = expected !== undefined && expected.size <= pieceBytes;
+    const open = () =>
+      this.#fileSystem.open(path, { mode: "create", durableWrites: hasDurableWrites });
+    const load = this.diskLoad;
+    const writer = new BlockWriter({ ...settings, load, claim, open, hasDurableWrites });
+    const throwWriteError = (error: unknown): never => {
+      signal?.throwIfAborted();
+      throw toDiskError(error);
+    };
     try {
       await this.#folders.make(folder).catch(throwDiskError);
-      await claim.ensure(expected?.size ?? 0);
-      const maxBytes = expected?.size ?? Infinity;
-      writer = await BlockWriter.create(this.#fileSystem, path, tag, maxBytes).catch(
-        throwDiskError,
-      );
+      if (expected !== undefined) await claim.ensure(measureCopy(expected.size));
       let size = 0;
       for await (const chunk of chunks) {
         signal?.throwIfAborted();
         size += chunk.length;
         if (expected !== undefined && size > expected.size) break;
-        for (let rest = writer.add(chunk); rest.length > 0; rest = writer.add(rest)) {
-          await claim.ensure(2 * blockBytes);
-          await writer.flush().catch(throwDiskError);
-          claim.spend(blockBytes);
-        }
+        await writer.add(chunk).catch(throwWriteError);
         onBytes?.(size);
       }
-      const checksum = await writer.finish().catch(throwDiskError);
+      const checksum = await writer.finish().catch(throwWriteError);
       if (expected !== undefined && (size !== expected.size || checksum !== expected.checksum))
         throwDiskError(`the bytes for ${path} do not have the file's size and checksum`);
       await writer.close().catch(throwDiskError);
+      // The caller may have stopped waiting for a hung disk, and would then leave the file behind.
+      signal?.throwIfAborted();
       return { size, checksum };
     } catch (error) {
       this.#folders.forget();
-      await writer?.close().catch(ignore);
+      await writer.close().catch(ignore);
       await this.#fileSystem.remove(path).catch(ignore);
       throw error;
     } finally {
@@ -215,6 +239,7 @@ export class CopyStore {
 }
 
 function toDiskError(cause: unknown): CoreError {
+  if (isCoreError(cause)) return cause;
   const isFull = ["ENOSPC", "EDQUOT"].includes(getErrorCode(cause) as string);
   const remedy = isFull ? "Delete files, or add space" : "Check the node's disk";
   const message = `Cannot store the file: ${getErrorMessage(cause)}. ${remedy}.`;

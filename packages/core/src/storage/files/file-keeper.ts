@@ -8,7 +8,12 @@ import {
   getStageIndex,
   toFileInfo,
 } from "../../protocol/file-entry.js";
-import { type HoldRequest, type HoldState, holdsAllMethod } from "../../protocol/file-methods.js";
+import {
+  freeEach,
+  type HoldRequest,
+  type HoldState,
+  holdsAllMethod,
+} from "../../protocol/file-methods.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
 import type { CatalogChange, FileCatalog } from "../../replication/file-catalog.js";
 import { CoreError, closedNodeError, isCoreError } from "../../types/errors.js";
@@ -16,6 +21,7 @@ import type { Feature } from "../../types/feature.js";
 import type { FileInfo, FilesStatus } from "../../types/files.js";
 import { CopyCleaner } from "./copy-cleaner.js";
 import { CopyReader } from "./copy-reader.js";
+import { CopySender } from "./copy-sender.js";
 import { CopyStore } from "./copy-store.js";
 import { type MissingFile, MissingFiles } from "./missing-files.js";
 
@@ -23,6 +29,8 @@ import { type MissingFile, MissingFiles } from "./missing-files.js";
 export const holdPollMs = 200;
 /** A member whose disk is slower than the majority's refuses further holds, and fetches later. */
 const maxTransfers = 512;
+/** The same for the large files that it is still fetching although their puts have ended. */
+const maxLateFetches = 16;
 const maxWorkers = 32;
 /** Each fetch of a large file buffers a few MiB, so the background runs only a few of them. */
 const largeFileBytes = 256 * 1024;
@@ -54,6 +62,7 @@ export class FileKeeper implements Feature {
   readonly copies: CopyStore;
   readonly cleaner: CopyCleaner;
   readonly reader: CopyReader;
+  readonly sender: CopySender;
   /** The tags of the puts that this node is running. */
   readonly claims: Set<string> = new Set();
   /** Aborts when the node closes. */
@@ -68,6 +77,8 @@ export class FileKeeper implements Feature {
   readonly #damaged = new Set<string>();
   readonly #transfers = new Map<string, Transfer>();
   readonly #largeFetches = new Semaphore(maxLargeFetches);
+  /** The large files that `hold` has begun to fetch, with their sizes. */
+  readonly #heldFetches = new Map<string, number>();
   #loading: Promise<void> | null = null;
   #isLoaded = false;
   /** The running comparisons of the catalog with the copies. Meanwhile, any file may be missing. */
@@ -90,6 +101,7 @@ export class FileKeeper implements Feature {
     this.copies = new CopyStore({ directory, minFreeBytes, fileSystem: dependencies.fileSystem });
     this.cleaner = new CopyCleaner(this.#catalog, this.copies);
     this.reader = new CopyReader(node, this);
+    this.sender = new CopySender(node);
     this.#catalog.subscribe((change) => this.#onChange(change));
     if (this.#catalog.index > 0) void this.#catchUp();
   }
@@ -131,12 +143,39 @@ export class FileKeeper implements Feature {
     if (!this.#isLoaded) await this.load();
     if (this.#transfers.size >= maxTransfers && !this.#transfers.has(file.id))
       throw new CoreError("OCTOPII_BUSY", `Node ${config.id} is storing too many files.`);
-    await settlesWithin(this.#fetch(file), holdPollMs, scheduler);
+    const isNew =
+      file.bytes === undefined && !this.#transfers.has(file.id) && !this.#holds(file.id);
+    const backlogBytes = isNew ? this.#findBacklog() : null;
+    if (backlogBytes !== null) {
+      await sleep(scheduler, holdPollMs, this.closed);
+      return { bytes: 0, isDurable: false, backlogBytes };
+    }
+    const fetching = this.#fetch(file);
+    if (isNew) {
+      this.#heldFetches.set(file.id, file.size);
+      fetching.finally(() => this.#heldFetches.delete(file.id)).catch(ignore);
+    }
+    await settlesWithin(fetching, holdPollMs, scheduler);
     // This directory may be a stand-in for the voter's, which would be healthy without the file.
     if (group.raft.isRecovering)
       throw new CoreError("OCTOPII_UNAVAILABLE", `The directory of node ${config.id} has no vote.`);
     if (this.#holds(file.id)) return { bytes: file.size, isDurable: true };
     return { bytes: this.#transfers.get(file.id)?.bytes ?? 0, isDurable: false };
+  }
+
+  /**
+   * Returns the bytes that this member lacks for puts that have ended, or null if it is keeping up.
+   * Each node limits its running puts, so only those fetches could pile up behind a slow disk.
+   */
+  #findBacklog(): number | null {
+    let count = 0;
+    let bytes = 0;
+    for (const [id, size] of this.#heldFetches) {
+      if (this.#catalog.isStaged(id) || getStageIndex(id) > this.#catalog.index) continue;
+      count++;
+      bytes += size - (this.#transfers.get(id)?.bytes ?? 0);
+    }
+    return count < maxLateFetches ? null : bytes;
   }
 
   /** Makes the bytes that `copies.receive` has stored the copy of a staged file. */
@@ -286,7 +325,8 @@ export class FileKeeper implements Feature {
     await (this.#transfers.get(file.id)?.done ??
       this.#store(file.id, (transfer) => {
         const { signal } = transfer.stop;
-        const chunks = file.bytes === undefined ? this.reader.read(file, { signal }) : [file.bytes];
+        const chunks =
+          file.bytes === undefined ? freeEach(this.reader.read(file, { signal })) : [file.bytes];
         const onBytes = (bytes: number): number => (transfer.bytes = bytes);
         return this.copies.write(file, chunks, { signal, onBytes });
       }));

@@ -1,46 +1,88 @@
-import { getParentDirectory } from "@octopii/common";
+import { getParentDirectory, ifMissing } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 
-/** Makes the folders of the copies and their entries durable. Concurrent callers share an fsync. */
+interface Syncs {
+  failures: number;
+  latest?: { isStarted: boolean; readonly done: Promise<void> };
+}
+
+/**
+ * Makes the folders of the copies and their entries durable. Concurrent callers share an fsync.
+ *
+ * A failed fsync may discard any entry of the folder that was not durable yet, and the next one
+ * would succeed without it. A change therefore counts only if no fsync of its folder has failed
+ * since it began, even one that another caller has started.
+ */
 export class FolderSyncer {
   readonly #fileSystem: FileSystem;
   readonly #directory: string;
-  readonly #made = new Map<string, Promise<unknown>>();
-  /** The latest fsync of each folder. */
-  readonly #syncs = new Map<string, { isStarted: boolean; readonly done: Promise<void> }>();
+  readonly #made = new Set<string>();
+  readonly #making = new Map<string, Promise<void>>();
+  /** The folders that this process has created, and whose names are not known to be durable. */
+  readonly #unconfirmed = new Set<string>();
+  readonly #syncs = new Map<string, Syncs>();
 
-  /** @param directory - The data directory, two levels above the folders. */
+  /** @param directory - The data directory, which contains the folders at any depth. */
   constructor(fileSystem: FileSystem, directory: string) {
     this.#fileSystem = fileSystem;
     this.#directory = directory;
   }
 
-  make(folder: string): Promise<unknown> {
-    const parents = [getParentDirectory(folder) as string, this.#directory];
-    const made =
-      this.#made.get(folder) ??
-      this.#fileSystem
-        .makeDirectory(folder)
-        .then(() => Promise.all(parents.map((parent) => this.sync(parent))));
-    this.#made.set(folder, made);
-    return made;
+  /** Resolves once the folder and its parents exist durably. */
+  async make(folder: string): Promise<void> {
+    if (folder.length <= this.#directory.length || this.#made.has(folder)) return;
+    const start = (): Promise<void> =>
+      this.#make(folder).finally(() => this.#making.delete(folder));
+    await this.#making.getOrInsertComputed(folder, start);
   }
 
-  /** Call it after a failure, because a folder may not have been made, or may have been removed. */
+  /** Call it after a failure, because a folder may have been removed. */
   forget(): void {
     this.#made.clear();
   }
 
+  /** Runs `change`, and resolves once the entries that it has changed in `folder` are durable. */
+  async commit(folder: string, change?: () => Promise<unknown>): Promise<void> {
+    const syncs = this.#syncs.getOrInsertComputed(folder, () => ({ failures: 0 }));
+    const { failures } = syncs;
+    await change?.();
+    await this.#sync(folder, syncs);
+    if (syncs.failures !== failures) throw new Error(`an fsync of ${folder} has failed`);
+  }
+
+  async #make(folder: string): Promise<void> {
+    const parent = getParentDirectory(folder) as string;
+    const fileSystem = this.#fileSystem;
+    await this.make(parent);
+    await this.commit(parent, async () => {
+      if ((await fileSystem.stat(folder).catch(ifMissing(null))) === null) {
+        this.#unconfirmed.add(folder);
+        return fileSystem.makeDirectory(folder);
+      }
+      if (!this.#unconfirmed.has(folder)) return;
+      // Only a new entry is written again. The folder is still empty, so a crash loses nothing.
+      await fileSystem.rename(folder, `${folder}.new`);
+      await fileSystem.rename(`${folder}.new`, folder);
+    });
+    this.#unconfirmed.delete(folder);
+    this.#made.add(folder);
+  }
+
   /** A running fsync may miss the caller's change, so the caller waits for the next one. */
-  sync(folder: string): Promise<void> {
-    const last = this.#syncs.get(folder);
-    if (last?.isStarted === false) return last.done;
-    const start = (): Promise<void> => {
+  #sync(folder: string, syncs: Syncs): Promise<void> {
+    const { latest } = syncs;
+    if (latest?.isStarted === false) return latest.done;
+    const start = async (): Promise<void> => {
       next.isStarted = true;
-      return this.#fileSystem.syncDirectory(folder);
+      try {
+        await this.#fileSystem.syncDirectory(folder);
+      } catch (error) {
+        syncs.failures++;
+        throw error;
+      }
     };
-    const next = { isStarted: false, done: Promise.resolve(last?.done).then(start, start) };
-    this.#syncs.set(folder, next);
+    const next = { isStarted: false, done: Promise.resolve(latest?.done).then(start, start) };
+    syncs.latest = next;
     return next.done;
   }
 }

@@ -9,6 +9,9 @@ interface Settings {
 
 type Space = Awaited<ReturnType<NonNullable<FileSystem["getSpace"]>>>;
 
+/** Other programs use the disk too, so a claim is checked again after this many bytes. */
+const maxUncheckedBytes = 1024 * 1024;
+
 /** The space that one transfer has yet to use. */
 export interface SpaceClaim {
   /**
@@ -30,8 +33,10 @@ export class SpaceBudget {
   readonly #settings: Settings;
   readonly #path: string;
   #claimedBytes = 0;
+  /** The total that all transfers have written. */
+  #spentBytes = 0;
   /** Concurrent transfers share a measurement. */
-  #measuring: Promise<Space | undefined> | undefined;
+  #measuring: Promise<{ space: Space | undefined; spentBefore: number }> | undefined;
 
   constructor(settings: Settings, path: string) {
     this.#settings = settings;
@@ -40,29 +45,36 @@ export class SpaceBudget {
 
   claim(): SpaceClaim {
     let claimed = 0;
+    let uncheckedBytes = Infinity;
     const set = (bytes: number): void => {
       this.#claimedBytes += bytes - claimed;
       claimed = bytes;
     };
     return {
       ensure: async (bytes) => {
-        const space = await this.#measure();
-        if (space?.totalBytes) this.#check(space, Math.max(0, bytes - claimed));
+        if (bytes <= claimed && uncheckedBytes < maxUncheckedBytes) return;
+        this.#measuring ??= this.#measure();
+        const { space, spentBefore } = await this.#measuring;
+        // A write that ended during the measurement has left its claim, but may not be in it.
+        const unseenBytes = this.#spentBytes - spentBefore;
+        if (space?.totalBytes) this.#check(space, Math.max(0, bytes - claimed) + unseenBytes);
         set(Math.max(claimed, bytes));
+        uncheckedBytes = 0;
       },
-      spend: (bytes) => set(Math.max(0, claimed - bytes)),
+      spend: (bytes) => {
+        this.#spentBytes += bytes;
+        uncheckedBytes += bytes;
+        set(Math.max(0, claimed - bytes));
+      },
       release: () => set(0),
     };
   }
 
-  #measure(): Promise<Space | undefined> | undefined {
-    this.#measuring ??= this.#settings.fileSystem
-      .getSpace?.(this.#path)
-      .catch(() => undefined)
-      .finally(() => {
-        this.#measuring = undefined;
-      });
-    return this.#measuring;
+  async #measure(): Promise<{ space: Space | undefined; spentBefore: number }> {
+    const spentBefore = this.#spentBytes;
+    const space = await this.#settings.fileSystem.getSpace?.(this.#path).catch(() => undefined);
+    this.#measuring = undefined;
+    return { space, spentBefore };
   }
 
   #check({ freeBytes, totalBytes, totalInodes = 0, freeInodes = -1 }: Space, bytes: number): void {

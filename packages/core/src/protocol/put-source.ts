@@ -1,0 +1,133 @@
+import { crc32 } from "node:zlib";
+import { concatBytes, copyBytes, findBytesError, getStamp, orAborted } from "@octopii/common";
+import type { Scheduler } from "@octopii/interfaces";
+import { CoreError } from "../types/errors.js";
+import { maxFileBytes } from "./file-entry.js";
+
+/** A file up to this size stays in memory, and reaches the voters inside one message. */
+export const maxInlineBytes: number = 48 * 1024;
+/** An abort takes effect between two parts. */
+const partBytes = 1024 * 1024;
+/** A source that computes tiny chunks never waits, and would block the event loop. */
+const chunksPerTurn = 1_024;
+
+/** The content of a put. It verifies what it reads, and can repeat it for as long as possible. */
+export class PutSource {
+  /** Whether a read is waiting for the caller's stream. */
+  isWaiting = false;
+  /** Set once the content has failed a check, or its stream has thrown. */
+  failure: { readonly error: unknown } | undefined;
+  readonly #scheduler: Scheduler;
+  /** The first chunks. Only the last can be the caller's memory. Null once they are dropped. */
+  #head: Uint8Array[] | null = [];
+  /** Null for a buffer, and after the stream's end. */
+  #stream: AsyncIterator<Uint8Array> | null = null;
+  /** The CRC-32 of a large buffer at the time of the call. */
+  readonly #stamp: number | undefined;
+  #size = 0;
+  #chunkCount = 0;
+
+  /** Call it before any `await`, because the caller may change a buffer afterwards. */
+  constructor(content: Uint8Array | AsyncIterator<Uint8Array>, scheduler: Scheduler) {
+    this.#scheduler = scheduler;
+    if (!ArrayBuffer.isView(content)) {
+      this.#stream = content;
+      return;
+    }
+    this.#keep(this.#accept(content));
+    if (content.length > maxInlineBytes) this.#stamp = getStamp(content);
+  }
+
+  /** Whether {@link read} can start over. */
+  get isRepeatable(): boolean {
+    return this.#head !== null && this.failure === undefined;
+  }
+
+  /** Call it first. Resolves with a copy of the whole content, or with null if that is not small. */
+  async readInline(signal: AbortSignal): Promise<Uint8Array | null> {
+    while (this.#stream !== null && this.#size <= maxInlineBytes) {
+      const chunk = await this.#next(signal);
+      if (chunk !== null) this.#keep(chunk);
+    }
+    if (this.#size > maxInlineBytes) return null;
+    const head = this.#head as Uint8Array[];
+    if (head.length !== 1) this.#head = [concatBytes(head)];
+    return this.#head?.[0] as Uint8Array;
+  }
+
+  /**
+   * Yields the content from its start. The reader must copy each part before it takes the next.
+   * @param mayContinue - Awaited before the first read that cannot be repeated.
+   */
+  async *read(
+    signal: AbortSignal,
+    mayContinue?: Promise<void>,
+  ): AsyncGenerator<Uint8Array, void, void> {
+    let unreadBytes = this.#size;
+    let crc = 0;
+    for (const part of (this.#head as Uint8Array[]).flatMap(split)) {
+      unreadBytes -= part.length;
+      const { length } = part;
+      yield part;
+      if (part.length !== length) unreadBytes = Number.NaN;
+      if (this.#stamp !== undefined) crc = crc32(part, crc);
+    }
+    if (unreadBytes !== 0) this.#failChanged("detached or resized");
+    if (crc !== (this.#stamp ?? 0)) this.#failChanged("modified");
+    if (this.#stream === null) return;
+    if (mayContinue !== undefined) await orAborted(mayContinue, signal);
+    signal.throwIfAborted();
+    this.#head = null;
+    for (let chunk = await this.#next(signal); chunk !== null; chunk = await this.#next(signal)) {
+      const { length } = chunk;
+      if (length <= partBytes) yield chunk;
+      else yield* split(chunk);
+      if (chunk.length !== length) this.#failChanged("detached or resized");
+    }
+  }
+
+  /** A stream may reuse its buffer for the next chunk, which is read only while the head is small. */
+  #keep(chunk: Uint8Array): void {
+    if (chunk.length > 0) this.#head?.push(this.#size <= maxInlineBytes ? copyBytes(chunk) : chunk);
+  }
+
+  async #next(signal: AbortSignal): Promise<Uint8Array | null> {
+    this.isWaiting = true;
+    try {
+      if (++this.#chunkCount % chunksPerTurn === 0)
+        await new Promise<void>((resolve) => this.#scheduler.nextTurn(resolve));
+      const next = (this.#stream as AsyncIterator<Uint8Array>).next();
+      const { done, value } = await orAborted(next, signal);
+      if (!done) return this.#accept(value);
+      this.#stream = null;
+      return null;
+    } catch (error) {
+      if (!signal.aborted) this.failure = { error };
+      throw error;
+    } finally {
+      this.isWaiting = false;
+    }
+  }
+
+  #accept(chunk: Uint8Array): Uint8Array {
+    const invalid = findBytesError("Each chunk of the source of files.put()", chunk);
+    if (invalid !== null) throw invalid;
+    if (chunk.length === 0 && (chunk.buffer as ArrayBuffer).detached) this.#failChanged("detached");
+    this.#size += chunk.length;
+    if (this.#size <= maxFileBytes) return chunk;
+    const message = `The file has more than ${maxFileBytes} bytes, which is the limit. Split it.`;
+    throw new CoreError("OCTOPII_TOO_LARGE", message);
+  }
+
+  #failChanged(change: string): never {
+    const message = `The file's buffer was ${change}. Keep it unchanged until the call settles, or pass a copy.`;
+    this.failure = { error: new CoreError("OCTOPII_INVALID_INPUT", message) };
+    throw this.failure.error;
+  }
+}
+
+/** Makes all views at once, because a buffer that is detached later allows no new one. */
+const split = (chunk: Uint8Array): Uint8Array[] =>
+  Array.from({ length: Math.ceil(chunk.length / partBytes) }, (_, part) =>
+    chunk.subarray(part * partBytes, (part + 1) * partBytes),
+  );

@@ -1,0 +1,54 @@
+import { minFreedBytes, type RateLimit, ratesKey, sleep } from "@octopii/common";
+import type { NodeContext } from "../../context/node-context.js";
+import { type HandOver, handOver, splitBytes } from "../../protocol/file-methods.js";
+
+/** Under a rate limit, messages shrink with the number of streams, so that none looks stalled. */
+const streamsPerWrite = 8;
+
+type Dependencies = Pick<NodeContext, "config" | "clock" | "scheduler" | "lane">;
+
+/** Turns a file's chunks into messages. All its streams share the shipping lane's rate limit. */
+export class CopySender {
+  readonly #node: Dependencies;
+  readonly #rate: RateLimit | undefined;
+  /** The streams that wait for the rate limit. */
+  #waitingCount = 0;
+
+  constructor(node: Dependencies) {
+    this.#node = node;
+    [this.#rate] = Reflect.get(node.lane, ratesKey) as readonly RateLimit[];
+  }
+
+  /** Takes over the chunks of a `CopyReader`, and passes on whatever is not bytes. */
+  async *send<Header extends object = never>(
+    chunks: AsyncIterable<Header | Uint8Array>,
+    signal: AbortSignal,
+  ): AsyncGenerator<Header | Uint8Array | HandOver, void, void> {
+    const rate = this.#rate;
+    for await (const chunk of chunks) {
+      if (!(chunk instanceof Uint8Array)) {
+        yield chunk;
+        continue;
+      }
+      for (let rest = chunk; rest.length > 0;) {
+        let [message = rest] = splitBytes(rest, this.#node.config.maxEntryBytes);
+        if (rate !== undefined) message = await this.#pace(rate, message, signal);
+        rest = rest.subarray(message.length);
+        // A small chunk from another member may share its buffer with other messages.
+        yield rest.length === 0 && chunk.length >= minFreedBytes ? handOver(message) : message;
+      }
+    }
+  }
+
+  /** Resolves with the start of `bytes`, once the rate allows it. */
+  async #pace(rate: RateLimit, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+    const { clock, scheduler } = this.#node;
+    const shares = Math.ceil(++this.#waitingCount / streamsPerWrite);
+    const part = bytes.subarray(0, Math.ceil(rate.maxWriteBytes / shares));
+    const delayMs = rate.reserve(part.length, clock.now());
+    if (delayMs > 0) await sleep(scheduler, delayMs, signal);
+    this.#waitingCount--;
+    signal.throwIfAborted();
+    return part;
+  }
+}
