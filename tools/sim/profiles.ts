@@ -494,8 +494,8 @@ const definitions: Readonly<Record<string, ServiceProfile>> = {
     hasFiles: true,
     faults: [...fileProfile.faults, ...storeFaults],
   },
-  // The nodes start with cluster version 1 only. Every replica must apply an entry under the same
-  // version, and the healed cluster must reach version 2. No mix includes this profile.
+  // The nodes start with cluster version 2 only. None of those may apply an entry once the cluster
+  // has version 3, which the healed cluster must reach. No mix includes this profile.
   upgrade: {
     ...deployProfile,
     summary: "an upgrade of Octopii that raises the cluster's version",

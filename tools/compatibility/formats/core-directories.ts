@@ -66,6 +66,7 @@ export const coreDirectories: Format = {
           session,
           sequence: 1,
           lowestPendingSequence: 1,
+          position: 2,
           command,
         });
         assert.deepEqual([...(await client.call(proposeMethod, retry))], [0]);

@@ -59,11 +59,12 @@ export const sessionLimits: Format = {
       await nodes[2]?.close();
       await sleep(world, 5_000);
       const leader = nodes.find((node) => node.status().role === "leader") as Node;
-      for (const one of commands) {
+      for (const [at, one] of commands.entries()) {
         const request = encodeSessionCommand({
           session: sessions[one[0]] as number,
           sequence: one[1],
           lowestPendingSequence: 1,
+          position: at + 1,
           command: encodeText(JSON.stringify(one)),
         });
         // The caller may get a refusal, or a result that is too large for a response.
@@ -85,7 +86,7 @@ export const sessionLimits: Format = {
       const client = connect(world);
       const { id: session } = await client.openSession();
       const command = encodeText("[2,2000,0]");
-      const request = { session, sequence: 2_000, lowestPendingSequence: 1, command };
+      const request = { session, sequence: 2_000, lowestPendingSequence: 1, position: 1, command };
       await client.call(proposeMethod, encodeSessionCommand(request));
 
       // Node 3 loses its disk, so it has no record of the release that wrote the log.

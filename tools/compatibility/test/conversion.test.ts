@@ -171,7 +171,8 @@ it("raises the format of a backup's log objects with the cluster's version", () 
         { stateMachine, continuousBackup, maxClusterVersion },
       );
       await sleep(world, 5_000);
-      await handWrittenTable.put(node, "new", maxClusterVersion);
+      // A command would wait for version 2.
+      await node.revokeCertificate(`B${maxClusterVersion}`);
       await node.close();
       const disk = copyDisk(process);
       const names = [...disk.keys()].filter((path) => /^backup\/\d+\/log\//.test(path)).sort();

@@ -13,7 +13,7 @@ import {
 import { formats, wireFormats } from "../formats.js";
 
 /** These cannot run beside the current code, so their messages do not matter to it. */
-const distantReleases = ["f45181ee", "7c840acd", "8f3eeb45"];
+const distantReleases = ["f45181ee", "7c840acd", "8f3eeb45", "7c2178c4"];
 const checksums = readChecksums();
 
 it.each(Object.entries(checksums))("has the recorded bytes in %s", (folder, checksum) => {
@@ -34,10 +34,18 @@ describe.each(releases)("the fixtures of %s", (commit) => {
   });
 });
 
+it("refuses the commands of a client of 7c2178c4, and names the remedy", async () => {
+  const recorded = readFiles(join(fixturesDirectory, "7c2178c4/core-client"));
+  await expect(formats["core-client"]?.verify(recorded)).rejects.toMatchObject({
+    outcome: "failed",
+    message: expect.stringContaining("Upgrade Octopii on the client"),
+  });
+});
+
 it("has a checksum for each folder, and keeps the folders of earlier releases", () => {
   const commits = Object.keys(checksums);
   expect(readdirSync(fixturesDirectory).sort()).toEqual([...commits, checksumsFile].sort());
-  expect(commits).toEqual(expect.arrayContaining([...distantReleases, "7c2178c4", "f1af78e2"]));
+  expect(commits).toEqual(expect.arrayContaining([...distantReleases, "f1af78e2"]));
 });
 
 it("records a commit once, with its checksum", async () => {

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 
 /** The last release that has no tag. Moving it forward would hide a change that breaks upgrades. */
-const firstBaseline = "7c2178c478fef3b91a93dbf2473ff5c2acd6d37d";
+const firstBaseline = "84603be80290805d523a73bcfadb7c0dd24e5036";
 
 /**
  * Returns the release from which users would upgrade to the working tree: the highest tag `vX.Y.Z`

@@ -123,7 +123,7 @@ export const sessionMutants: MutantsByFile = {
     },
     {
       name: "send a command without a position",
-      patches: [{ find: "version >= orderVersion", replace: "false" }],
+      patches: [{ find: "position: call.position,", replace: "position: 0," }],
       tests: ["protocol/command-order"],
       profile: "order",
     },

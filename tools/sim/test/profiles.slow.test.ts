@@ -132,8 +132,8 @@ it.each([
     [
       "upgrade: rolled back",
       "upgrade: rollback refused",
-      "upgrade: command of version 1",
       "upgrade: command of version 2",
+      "upgrade: command of version 3",
     ],
   ],
   ["store-rows", ["damaged rows repaired"]],

@@ -19,21 +19,20 @@ import type {
 import { createAsyncMachine } from "./async-machine.js";
 
 /** The cluster versions that the two releases support. */
-const older = 1;
-const newer = 2;
+const older = 2;
+const newer = 3;
 
 /**
  * Starts a cluster on an older release of Octopii, and upgrades it, with canaries and rollbacks.
  *
- * Version 2 runs each command in a savepoint, so the state machine can see the version of an entry.
- * All replicas must see the same one, also in a replay, and the older release never version 2. The
- * healed cluster must reach version 2.
+ * The older release would misread the entries of the newer version, so it must apply none once a
+ * node has reached that version. The healed cluster must reach it.
  */
 class Upgrade implements SideTask {
   readonly rollout: Rollout<number>;
   /** The release of each node's latest start. */
   readonly #releases = new Map<number, number>();
-  readonly #versionsByIndex = new Map<number, number>();
+  #isRaised = false;
   #run!: SideTaskContext;
 
   constructor(random: SeededRandom) {
@@ -49,7 +48,8 @@ class Upgrade implements SideTask {
     const id = Number.parseInt(name.slice(1), 10);
     const identity = new TextDecoder().decode(disk.readCached("/data/node.json") ?? undefined);
     // The older release refuses such a directory, so the operator returns to the newer one.
-    const isRefused = this.rollout.getCode(id) === older && identity.includes("clusterVersion");
+    const isRefused =
+      this.rollout.getCode(id) === older && identity.includes(`"clusterVersion":${newer}`);
     if (isRefused) sometimes("upgrade: rollback refused");
     const maxClusterVersion = isRefused ? newer : this.rollout.getCode(id);
     if (maxClusterVersion < (this.#releases.get(id) ?? older)) sometimes("upgrade: rolled back");
@@ -59,30 +59,16 @@ class Upgrade implements SideTask {
 
   createMachine(scheduler: Scheduler, id: number): StateMachine {
     const machine = createAsyncMachine(scheduler);
-    const batch = machine.batch as NonNullable<StateMachine["batch"]>;
     const release = this.#releases.get(id) ?? newer;
-    let version = older;
     return {
       ...machine,
-      batch: {
-        ...batch,
-        savepoint() {
-          version = newer;
-          return batch.savepoint();
-        },
-        releaseSavepoint() {
-          version = older;
-          return batch.releaseSavepoint();
-        },
-      },
       apply: (command, context) => {
-        const expected = Math.min(release, this.#versionsByIndex.get(context.index) ?? version);
-        this.#versionsByIndex.set(context.index, version);
+        const version = this.#observeVersion();
         sometimes(`upgrade: command of version ${version}`);
-        if (version !== expected)
+        if (version > release)
           this.#run.violate(
             "invariant",
-            `node ${id} applied entry ${context.index} under version ${version}, not ${expected}`,
+            `node ${id} supports version ${release}, but applied entry ${context.index} in a cluster of version ${version}`,
           );
         return machine.apply(command, context);
       },
@@ -91,11 +77,17 @@ class Upgrade implements SideTask {
 
   async finish(): Promise<void> {
     const { fleet, world } = this.#run;
-    const isRaised = (): boolean =>
-      fleet.members.some(({ node }) => (node as Node | null)?.status().clusterVersion === newer);
     // The version waits for every member, and a member that has lost its data never starts again.
     if (fleet.members.some(({ outOfService }) => outOfService === "dataLost")) return;
-    while (!isRaised()) await sleep(world.scheduler(), 100);
+    while (this.#observeVersion() < newer) await sleep(world.scheduler(), 100);
+  }
+
+  /** Returns the highest version that any node has shown so far. */
+  #observeVersion(): number {
+    this.#isRaised ||= this.#run.fleet.members.some(
+      ({ node }) => (node as Node | null)?.status().clusterVersion === newer,
+    );
+    return this.#isRaised ? newer : older;
   }
 }
 

@@ -1,18 +1,11 @@
 import { DeadlineQueue } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { RaftNode } from "@octopii/raft";
-import type { ClusterVersion } from "@octopii/raft-server/internal";
 import { createEarlyError } from "../protocol/early-error.js";
-import {
-  decodeWithdrawal,
-  orderVersion,
-  type SessionCommand,
-  type Withdrawal,
-} from "../protocol/envelope.js";
+import { decodeWithdrawal, type SessionCommand, type Withdrawal } from "../protocol/envelope.js";
 import { maxResults } from "../protocol/pending-commands.js";
 import type { AttemptLimits } from "../protocol/retry.js";
 import type { BaseDependencies } from "../types/base-dependencies.js";
-import { CoreError } from "../types/errors.js";
 import type { CheckAccess } from "../types/executor-hooks.js";
 import { isRejection } from "../types/state-machine.js";
 import type { ApplyResult } from "./apply-result.js";
@@ -38,7 +31,6 @@ export interface SequencerParts extends Pick<BaseDependencies, "clock" | "schedu
   readonly raft: RaftNode<ApplyResult>;
   readonly executor: Executor | undefined;
   readonly sessions: SessionTable;
-  readonly version: ClusterVersion;
   /** A stalled session gets its held calls back after this time. */
   readonly maxHoldMs: number;
 }
@@ -84,10 +76,7 @@ export class Sequencer implements QueuedCallOwner {
     this.#deadlines.add(call);
     const order = getOrder(call);
     if (order === null) this.#submit(call);
-    else if (this.#parts.version.current < orderVersion) {
-      const message = `This node has not applied cluster version ${orderVersion} yet. Retry shortly.`;
-      call.reject(new CoreError("OCTOPII_UNAVAILABLE", message));
-    } else {
+    else {
       const line = this.#getLine(order.session);
       if (this.#mustWait(line, call)) this.#hold(line, call);
       else this.#pass(line, call);

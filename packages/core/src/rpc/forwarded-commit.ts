@@ -33,16 +33,15 @@ export async function waitUntilApplied(
   { clock, group, retryTimers }: NodeParts,
   response: Promise<Uint8Array>,
   limits: AttemptLimits,
-  hasCommit: boolean,
 ): Promise<Uint8Array> {
   const retries = new RetryContext(clock, retryTimers, limits, limits.timeoutMs);
   let result: Uint8Array | Rejection;
   let commit: Commit | null = null;
   try {
     const bytes = await response;
-    if (hasCommit) commit = readCommit(bytes);
+    commit = readCommit(bytes);
     // The leader's response is a view of a transport buffer.
-    result = copyBytes(hasCommit ? bytes.subarray(commitBytes) : bytes);
+    result = copyBytes(bytes.subarray(commitBytes));
   } catch (error) {
     const converted = toCallerError(error);
     if (!isRejection(converted)) throw converted;

@@ -4,8 +4,14 @@ import type { Lifecycle } from "../context/lifecycle.js";
 import type { NodeContext } from "../context/node-context.js";
 import type { NodeParts } from "../context/node-parts.js";
 import { createEarlyError } from "../protocol/early-error.js";
-import { decodeEnvelope, encodeRandomOpen, isOpen, orderVersion } from "../protocol/envelope.js";
-import { forwardMethod, proposeMethod } from "../protocol/methods.js";
+import {
+  decodeEnvelope,
+  type Envelope,
+  encodeRandomOpen,
+  isOpen,
+  orderVersion,
+} from "../protocol/envelope.js";
+import { forwardMethod } from "../protocol/methods.js";
 import type { AttemptLimits } from "../protocol/retry.js";
 import type { SessionDependencies } from "../protocol/session.js";
 import type { RaftGroup } from "../replication/raft-group.js";
@@ -67,7 +73,9 @@ export class Proposer {
       const parts = this.#life.expectReady(wasAccepted);
       if (context?.metadata.clusterVersion === undefined)
         return this.#attempt(parts, data, limits, context);
-      // The client has yet to learn the version; see `VersionLearner`.
+      // A client whose release ends at cluster version 2 sends this metadata, and commands without
+      // an order, until it learns the version: from the text after a session's ID, or from an early
+      // error. It then sends its commands again, with their positions.
       const { version } = parts.group.addressBook;
       if (version.current >= orderVersion && decodeEnvelope(data).kind === "command")
         throw createEarlyError();
@@ -108,26 +116,31 @@ export class Proposer {
     this.#group = group;
     group.expectWorking();
     diskMonitor.checkEntry(data);
-    // Until every member is upgraded, the leader may lack the method that reports its commit.
-    const hasCommit = group.addressBook.version.current >= 2;
     const call: LeaderCall<Uint8Array, Uint8Array> = {
-      method: hasCommit ? forwardMethod : proposeMethod,
+      method: forwardMethod,
       request: data,
-      // The leader chooses the ID of a session, so that a client cannot reopen another one's.
-      runHere: (left) =>
-        group.propose(
+      runHere: (left) => {
+        // The replicas of a cluster that is still at version 1 would reject an ordered command.
+        if (group.addressBook.version.current < orderVersion && isOrdered(decodeEnvelope(data)))
+          this.expectClusterVersion(orderVersion);
+        return group.propose(
+          // The leader chooses the ID of a session, so that a client cannot reopen another one's.
           isOpen(data) ? encodeRandomOpen(settings.dependencies.random) : data,
           left,
           group.executor &&
             ((command, access) => authorizeCommand(settings, { context, access, command })),
-        ),
-      onForwarded: (response, left) => waitUntilApplied(parts, response, left, hasCommit),
+        );
+      },
+      onForwarded: (response, left) => waitUntilApplied(parts, response, left),
       context,
       onLeaderChange: "drain",
     };
     return forwarder.run(call, limits);
   }
 }
+
+const isOrdered = (envelope: Envelope): boolean =>
+  envelope.kind === "command" && envelope.position !== 0;
 
 /** @throws {CoreError} if another process may not propose the entry. */
 function validateRemoteEntry(
@@ -147,6 +160,14 @@ function validateRemoteEntry(
   if ("command" in envelope) {
     const rejection = findCommandError(envelope.command, config.maxEntryBytes);
     if (rejection !== null) throw rejection;
+    // A supported client orders its commands, or is learning the version. The member that has
+    // forwarded a call has not passed that metadata on.
+    const mayLackOrder = context.metadata.clusterVersion !== undefined || isForwarded(context);
+    if (!isOrdered(envelope) && !mayLackOrder)
+      throw new CoreError(
+        "OCTOPII_PERMISSION_DENIED",
+        "The command was refused, because this client runs a release of Octopii that is too old for the cluster. Upgrade Octopii on the client.",
+      );
   } else if (kind !== "open" && kind !== "close" && kind !== "malformed") {
     // Every other kind is internal, and would bypass the permission and checks of its operation.
     const message = `A ${kind} entry cannot be proposed directly. Use an admin operation, such as skipEntry().`;

@@ -69,8 +69,6 @@ export interface RolloutController {
     readonly hasPassed: boolean;
     /** The error with which this node has failed to convert the current state, or null. */
     readonly error: Error | null;
-    /** The longest time for which a step has blocked this node, in a trial or as the leader. */
-    readonly longestMs: number;
   };
   /** This node's code, without waiting for a trial. */
   readonly code: VoterCode;

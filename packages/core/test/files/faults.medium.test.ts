@@ -274,7 +274,7 @@ it("resumes from a checkpoint, with the catalog of the snapshot and the log", as
 });
 
 it("refuses a put until every member has the release", async () => {
-  const dependencies = (id: number) => (id === 3 ? { maxClusterVersion: 1 } : {});
+  const dependencies = (id: number) => ({ maxClusterVersion: id === 3 ? 1 : 2 });
   const { run, leader, countCopies } = await startFiles({ dependencies });
   await expect(run(leader().files.put("f", medium))).rejects.toThrow("needs cluster version 2");
   expect(countCopies()).toEqual([0, 0, 0]);

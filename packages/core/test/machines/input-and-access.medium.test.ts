@@ -88,9 +88,14 @@ it.each([
       const connection = await run(transport.connect(getAddress(node.id)));
       const rpc = createRpc({ clock, scheduler }).client(connection);
       const header = { session: session.id, sequence: 10 + node.id, lowestPendingSequence: 1 };
-      const resent = encodeSessionCommand({ ...header, command: deposit }, true);
-      for (const bytes of [deposit, resent])
-        routes.push(() => rpc.call(proposeMethod, bytes).then(decodeResult));
+      const resent = encodeSessionCommand(
+        { ...header, position: 10 + routes.length, command: deposit },
+        true,
+      );
+      // Only a client that is still learning the version may send a command without an order.
+      const learning = { metadata: { clusterVersion: "1" } };
+      routes.push(() => rpc.call(proposeMethod, deposit, learning).then(decodeResult));
+      routes.push(() => rpc.call(proposeMethod, resent).then(decodeResult));
       const asMembersOwn = { metadata: { "octopii.forwarded": "" } };
       await expect(run(rpc.call(proposeMethod, deposit, asMembersOwn))).rejects.toThrow("denied");
     }

@@ -64,7 +64,7 @@ it("keeps the replicas equal after a sequence that a snapshot cannot hold", asyn
   const { id: session } = await run(client.openSession());
   const command = encodeCall({ name: "push", input: "hostile", release: null });
   const encode = () =>
-    encodeSessionCommand({ session, sequence: 1, lowestPendingSequence: 1, command });
+    encodeSessionCommand({ session, sequence: 1, lowestPendingSequence: 1, position: 1, command });
   await run(settle(client.call(proposeMethod, encode().fill(0xff, 22, 30))));
   await world.runFor(200);
   const { id } = follower();

@@ -67,6 +67,7 @@ describe("a session", () => {
       session: session.id,
       sequence: 1,
       lowestPendingSequence: 1,
+      position: 1,
       command: bytes("once"),
     };
     const { commitIndex } = leader().status();
@@ -137,6 +138,7 @@ describe("a session", () => {
       session: 999,
       sequence: 1,
       lowestPendingSequence: 0,
+      position: 1,
       command: bytes("x"),
     });
     const rawError = await world.runUntilSettled(

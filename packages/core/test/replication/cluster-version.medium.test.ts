@@ -1,16 +1,22 @@
-import { latestClusterVersion } from "@octopii/raft-server/internal";
 import {
   createCluster,
   getAddress,
+  getSystem,
   listForJoin,
   startCluster,
   type TestCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { Rejection, restoreBackup, type StateMachine } from "../../src/index.js";
+import { createClient, Rejection, restoreBackup, type StateMachine } from "../../src/index.js";
+import type { EmbeddedNode } from "../../src/internal.js";
+import { encodeOpen } from "../../src/protocol/envelope.js";
+import { proposeMethod } from "../../src/protocol/methods.js";
+import { encodeSessionCommand } from "../support/session-command.js";
 
+// Versions 1 and 2 apply a rejection differently, so a total shows which one a replica has used.
 const older = { maxClusterVersion: 1 };
-const newer = { maxClusterVersion: latestClusterVersion };
+const newer = { maxClusterVersion: 2 };
+const latest = { maxClusterVersion: 3 };
 const accepted = Uint8Array.of(1, 0);
 const rejected = Uint8Array.of(10, 1);
 const poison = Uint8Array.of(100, 2);
@@ -50,17 +56,18 @@ function createTotal(batch: object = {}): StateMachine {
 
 const listVersions = ({ nodes }: TestCluster) => nodes.map((node) => node.status().clusterVersion);
 
-const waitForVersion = (cluster: TestCluster) =>
-  cluster.world.runUntil(() => listVersions(cluster).every((version) => version === latestClusterVersion));
+const waitForVersion = (cluster: TestCluster, expected = 2) =>
+  cluster.world.runUntil(() => listVersions(cluster).every((version) => version === expected));
 
 async function readTotals({ run, nodes }: TestCluster) {
   const results = await run(Promise.all(nodes.map((node) => node.query(new Uint8Array()))));
   return results.map(([total]) => total);
 }
 
+/** Uses no session, whose commands would wait for version 2. */
 async function propose(cluster: TestCluster, ...commands: Uint8Array[]) {
-  const leader = await cluster.agreeOnLeader();
-  await cluster.run(Promise.allSettled(commands.map((command) => leader.propose(command))));
+  const leader = (await cluster.agreeOnLeader()) as EmbeddedNode;
+  await cluster.run(Promise.allSettled(commands.map((one) => leader.proposeAsLeader(one))));
 }
 
 async function upgrade(cluster: TestCluster, ...ids: number[]) {
@@ -73,7 +80,7 @@ it("creates a cluster at the newest version, whose first rejection keeps nothing
   expect(await readTotals(cluster)).toEqual([2, 2, 2]);
   expect(listVersions(cluster)).toEqual([3, 3, 3]);
   await cluster.world.runFor(2_000);
-  expect(cluster.leader().status().lastIndex).toBe(6);
+  expect(cluster.leader().status().lastIndex).toBe(5);
 });
 
 it.each([1, 3])("creates a cluster at version 1 if node %i is older", async (old) => {
@@ -110,7 +117,7 @@ it("refuses an older release on its own directory, on an empty one, and as a new
   await upgrade(cluster, 1, 2, 3);
   await waitForVersion(cluster);
   await expect(cluster.startNode(3)).rejects.toThrow(
-    "belongs to a cluster of version 3, but this release supports version 1",
+    "belongs to a cluster of version 2, but this release supports version 1",
   );
 
   cluster.wipe(3);
@@ -147,7 +154,7 @@ it("replays each entry under its own version, in a restart, a skip and a refill"
   await propose(cluster, rejected);
   await upgrade(cluster, 1, 2, 3);
   expect(await readTotals(cluster)).toEqual([12, 12, 12]);
-  expect(listVersions(cluster)).toEqual([3, 3, 3]);
+  expect(listVersions(cluster)).toEqual([2, 2, 2]);
 });
 
 it("restores the backup of an older cluster at the newest version", async () => {
@@ -158,7 +165,7 @@ it("restores the backup of an older cluster at the newest version", async () => 
   const options = { ...source.getOptions(1), directory: "/restored" };
   await source.run(restoreBackup("/backup", options, { fileSystem, clock, scheduler, random }));
 
-  const node = await source.startNode(1, { options, dependencies: newer });
+  const node = await source.startNode(1, { options, dependencies: latest });
   expect(node.status().clusterVersion).toBe(3);
   await propose(source, rejected);
   expect(await readTotals(source)).toEqual([10]);
@@ -177,10 +184,8 @@ it.each(Array.from({ length: 12 }, (_, at) => at + 1))(
         await upgrade(cluster, id);
       });
       await cluster.world.runFor(random.between(0, 900));
-      cluster.nodes
-        .find((node) => node.isLeader)
-        ?.propose(rejected)
-        .catch(() => undefined);
+      const leader = cluster.nodes.find((node) => node.isLeader) as EmbeddedNode | undefined;
+      leader?.proposeAsLeader(rejected).catch(() => undefined);
     }
     await upgrade(cluster, 1, 2, 3);
     await waitForVersion(cluster);
@@ -189,6 +194,72 @@ it.each(Array.from({ length: 12 }, (_, at) => at + 1))(
     expect(await readTotals(cluster)).toEqual(totals.map(() => totals[0]));
   },
 );
+
+it("reaches version 3 with the last member, and then refuses the release before", async () => {
+  const cluster = await startCluster(createTotal, { dependencies: newer });
+  for (const id of [1, 2, 3]) {
+    await cluster.world.runFor(2_000);
+    expect(listVersions(cluster)).toEqual([2, 2, 2]);
+    await cluster.startNode(id, { dependencies: latest });
+  }
+  await waitForVersion(cluster, 3);
+  await expect(cluster.startNode(3)).rejects.toThrow("cluster of version 3");
+});
+
+it("refuses the peers of two releases before, and leaves its directory to them", async () => {
+  const cluster = await startCluster(createTotal, { dependencies: older });
+  await propose(cluster, accepted);
+  await cluster.startNode(3, { dependencies: latest });
+  await cluster.world.runFor(5_000);
+  expect(cluster.node(3).status().leaderId).toBe(0);
+  for (const id of [1, 3])
+    expect(cluster.logs).toContainEqual(expect.stringMatching(`^${id} warn .*too old`));
+  await cluster.startNode(3, { dependencies: older });
+  await propose(cluster, accepted);
+  expect(await readTotals(cluster)).toEqual([2, 2, 2]);
+});
+
+it("holds commands back at version 1, until all members have been upgraded together", async () => {
+  const cluster = await startCluster(createTotal, { dependencies: older });
+  const { run, world } = cluster;
+  await propose(cluster, rejected);
+  for (const id of [1, 2, 3]) cluster.crash(id);
+  for (const id of [1, 2]) await cluster.startNode(id, { dependencies: latest });
+  await world.runFor(5_000);
+  const client = createClient({ addresses: [getAddress(1)] }, getSystem(world.process("client")));
+  const callers = [client, cluster.node(1), cluster.node(2)];
+  for (const caller of callers)
+    await expect(run(caller.propose(accepted, { timeoutMs: 500 }))).rejects.toMatchObject({
+      outcome: "failed",
+      message: expect.stringContaining("older release of Octopii: 3."),
+    });
+  const waiting = Promise.all(callers.map((caller) => caller.propose(accepted)));
+  await cluster.startNode(3, { dependencies: latest });
+  await run(waiting);
+  expect(await readTotals(cluster)).toEqual([13, 13, 13]);
+  expect(listVersions(cluster)).toEqual([3, 3, 3]);
+});
+
+it("makes a client of version 2 order its commands, and refuses an older one", async () => {
+  const cluster = await startCluster(createTotal, { size: 1 });
+  const { run, world } = cluster;
+  const client = createClient({ addresses: [getAddress(1)] }, getSystem(world.process("client")));
+  const learning = { metadata: { clusterVersion: "1" }, retry: false };
+  const opened = await run(client.call(proposeMethod, encodeOpen(), learning));
+  const [session = 0, version] = new TextDecoder().decode(opened).split(" ").map(Number);
+  expect(version).toBe(3);
+  const header = { session, sequence: 1, lowestPendingSequence: 1 };
+  const unordered = encodeSessionCommand({ ...header, command: accepted });
+  await expect(run(client.call(proposeMethod, unordered, learning))).rejects.toMatchObject({
+    details: { limit: "order" },
+  });
+  for (const request of [unordered, accepted])
+    await expect(run(client.call(proposeMethod, request))).rejects.toMatchObject({
+      outcome: "failed",
+      message: expect.stringContaining("Upgrade Octopii on the client"),
+    });
+  expect(await readTotals(cluster)).toEqual([0]);
+});
 
 it("refuses a batch without savepoints", () => {
   const cluster = createCluster(() => createTotal({ savepoint: undefined }));

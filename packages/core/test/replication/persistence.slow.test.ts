@@ -184,7 +184,13 @@ it("deduplicates a session's retry after resuming", async () => {
   await resume(1, 2, 3);
   const { id } = await cluster.elect();
   // The same envelope, as a client would resend it after a lost response.
-  const retry = { session: session.id, sequence: 1, lowestPendingSequence: 1, command };
+  const retry = {
+    session: session.id,
+    sequence: 1,
+    lowestPendingSequence: 1,
+    position: 1,
+    command,
+  };
   const { transport, clock, scheduler } = world.process("client");
   const connection = await world.runUntilSettled(transport.connect(`n${id}:7000`));
   const client = createRpc({ clock, scheduler }).client(connection);

@@ -63,8 +63,6 @@ describe("SessionTable", () => {
     const first = new SessionTable();
     first.open(7);
     first.apply(command(7, 1), () => result(1));
-    // Older members must be able to read the table until an entry of version 2 has been applied.
-    expect([...first.encode()][0]?.[0]).toBe(2);
     first.expireResults();
     first.apply(command(7, 2), () => result(2));
     const table = await copyThroughSnapshot(first);

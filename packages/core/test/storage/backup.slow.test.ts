@@ -236,7 +236,7 @@ describe("a restore", () => {
       { addresses: ["b1:7000"] },
       { transport, clock, scheduler, random },
     );
-    const command = { sequence: 1, lowestPendingSequence: 1, command: bytes("other") };
+    const command = { sequence: 1, lowestPendingSequence: 1, position: 1, command: bytes("other") };
     const data = encodeSessionCommand({ session: first.session.id, ...command });
     await expect(run(client.call(proposeMethod, data))).rejects.toMatchObject({
       code: "OCTOPII_CORE_SESSION_EXPIRED",

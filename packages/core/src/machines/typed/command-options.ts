@@ -1,6 +1,5 @@
 import { checkArgument, rule } from "@octopii/common";
-import { orderVersion } from "../../protocol/envelope.js";
-import type { ProposeOptions, SessionCallOptions } from "../../protocol/session-call.js";
+import type { SessionCallOptions } from "../../protocol/session-call.js";
 
 /** Options of a typed command. */
 export interface TypedCommandOptions extends SessionCallOptions {
@@ -30,8 +29,8 @@ const aKey = rule(
 export function omitKey(
   name: string,
   { idempotencyKey, ...rest }: TypedCommandOptions,
-): ProposeOptions {
-  if (idempotencyKey === undefined) return rest;
-  checkArgument(`${name}()`, "options.idempotencyKey", idempotencyKey, aKey);
-  return Object.assign(rest, { minClusterVersion: orderVersion });
+): SessionCallOptions {
+  if (idempotencyKey !== undefined)
+    checkArgument(`${name}()`, "options.idempotencyKey", idempotencyKey, aKey);
+  return rest;
 }

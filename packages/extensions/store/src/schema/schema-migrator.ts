@@ -24,10 +24,6 @@ import { isMatching, readSchema, type StoredSchema, setSchema } from "./stored-s
 export interface CodeReport extends VoterCode {
   /** Whether it leads, and can neither serve nor migrate without an operator's help. */
   readonly isBlocked?: boolean;
-  /** Whether it can lead. Only a leader with Octopii 7c2178c4 reads this and `trialMs`. */
-  readonly isReady: boolean;
-  /** How long its longest step of a migration took. */
-  readonly trialMs?: number;
 }
 
 type Announcement = readonly [report: CodeReport, manifest: Manifest, keepsNewer: boolean];
@@ -96,9 +92,7 @@ export class SchemaMigrator implements Rollout {
         if (this.#leading.aborted) return false;
         await recorder.record(id, manifest, keepsNewer);
         this.#getController().receive(id, { version, number });
-        // A node with Octopii 7c2178c4 reports its release in no other way, so it must repeat this
-        // call until the handover has succeeded.
-        return !isNewer({ version, number }, this.release);
+        return true;
       },
     });
   }
@@ -323,10 +317,7 @@ export class SchemaMigrator implements Rollout {
   }
 
   #createReport(code: VoterCode): CodeReport {
-    const { trial, isBlocked } = this.#getController();
-    const { isRecovering, halted } = this.#parts.cluster.status();
-    const isReady = trial.hasPassed && !isRecovering && halted === null;
-    return { ...code, trialMs: trial.longestMs, isBlocked, isReady };
+    return { ...code, isBlocked: this.#getController().isBlocked };
   }
 
   #getController(): RolloutController {

@@ -39,8 +39,8 @@ const handshakeErrors: Readonly<
     remedy: "Compare stateMachine in their status, and run the same one on every member",
   },
   versionMismatch: {
-    reason: "one of the nodes runs a release of Octopii that is too old for the cluster's version",
-    remedy: "Upgrade Octopii on that node. The cluster's version cannot be lowered",
+    reason: "one of the nodes runs a release of Octopii that is too old for the cluster",
+    remedy: "Upgrade Octopii on that node. To skip a release, upgrade all nodes together",
   },
   clusterIdMismatch: {
     reason:

@@ -71,12 +71,7 @@ export function createJobFeature(
       ),
       "$jobs.enqueue"(tx, call: [name: string, input: unknown, options?: EnqueueOptions]) {
         checkArgument("jobs.enqueue()", "input", call, anArray);
-        const [name, input, given] = call;
-        // Current callers refuse a key without a mode. Those of 7c2178c4 send it, for "finished".
-        const options =
-          given?.deduplicationKey === undefined
-            ? given
-            : { ...given, deduplicateUntil: given.deduplicateUntil ?? "finished" };
+        const [name, input, options] = call;
         return Enqueuer.run(tx, host, (enqueuer) => enqueuer.enqueue(name, input, options));
       },
       "$jobs.changeAll": (tx, request: BulkRequest) => runBulkStep(tx, host, request),
