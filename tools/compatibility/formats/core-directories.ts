@@ -54,6 +54,15 @@ export const coreDirectories: Format = {
       const processes = [spawn(world, 1, files), spawn(world, 2, files)];
       const nodes = await start(processes);
       const client = connect(world);
+      for (const node of nodes) {
+        assert.deepEqual(await node.listRevokedCertificates(), ["A0", "A1"]);
+        assert.deepEqual(
+          node.membership().map(({ address, membership }) => `${address} ${membership}`),
+          ["n1:7000 voter", "n2:7000 voter", "n3:7000 learner", "n4:7000 learner"],
+        );
+      }
+      // These never start, and would keep an old cluster at version 1, where commands wait.
+      for (const learner of [3, 4]) await client.remove(learner);
       for (const key of keys) {
         // A retry returns the first result, which says that the key was new, and has no effect.
         const session = Number(decodeText(files.get(`session-${key}.txt`)));
@@ -72,13 +81,6 @@ export const coreDirectories: Format = {
         assert.deepEqual([...(await client.call(proposeMethod, retry))], [0]);
         for (const node of nodes)
           assert.equal(decodeText(await keyValueClient(node).get(key)), `in the ${key}`);
-      }
-      for (const node of nodes) {
-        assert.deepEqual(await node.listRevokedCertificates(), ["A0", "A1"]);
-        assert.deepEqual(
-          node.membership().map(({ address, membership }) => `${address} ${membership}`),
-          ["n1:7000 voter", "n2:7000 voter", "n3:7000 learner", "n4:7000 learner"],
-        );
       }
       await keyValueClient(client).put("new", encodeText("kept"));
       const restarted = processes.map((process) => process.restart());

@@ -13,6 +13,7 @@ import { handWrittenTable, listRecordedRows, startTable, typedTable } from "../f
 import { startLedger, verifyRows } from "../formats/store-directories.js";
 import { openLog } from "../formats/wal.js";
 import {
+  connect,
   copyDisk,
   getNodeOptions,
   getSystem,
@@ -195,6 +196,9 @@ it("rejects a peer of format 1, and serves once that is converted too", () =>
       outcome: "failed",
     });
     await start(2, old.restart());
+    // Commands wait until the version has risen, which needs every member.
+    const admin = connect(world);
+    for (const learner of [3, 4]) await admin.remove(learner);
     await client.put("new", encodeText("a"));
     expect(await client.keys()).toEqual(["log", "new", "snapshot"]);
   }));

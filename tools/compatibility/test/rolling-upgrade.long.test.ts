@@ -7,11 +7,18 @@ import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory"
 import { beforeAll, expect, it } from "vitest";
 import type { BackupHistory } from "../../../packages/extensions/backup/src/index.js";
 import { repositoryRoot } from "../../shared/root.js";
+import { FileLoad } from "../upgrade/file-load.js";
 import { findBaseline } from "../upgrade/find-baseline.js";
 import { installRelease } from "../upgrade/install-release.js";
 import { LedgerLoad } from "../upgrade/ledger-load.js";
 import { MixedCluster } from "../upgrade/mixed-cluster.js";
 import { ReleaseProcess, runCli, startLedger } from "../upgrade/release-process.js";
+
+/** A backup, and the number of rows that had been acknowledged before it was taken. */
+interface Moment {
+  readonly backup: string;
+  readonly rows: number;
+}
 
 const baseline = findBaseline(repositoryRoot);
 const projects = createSuiteDirectory();
@@ -34,6 +41,7 @@ it.for(["typed", "store", "lmdb"])(
     const destination = join(root, "continuous");
     mkdirSync(destination);
     const load = new LedgerLoad();
+    const files = new FileLoad();
     const cluster = new MixedCluster({ kind, root, members, secret, backup: destination }, load);
 
     async function runPhase(name: string, change: () => Promise<unknown>): Promise<void> {
@@ -43,44 +51,66 @@ it.for(["typed", "store", "lmdb"])(
       await cluster.verify();
     }
 
-    /**
-     * Kills a leader while both clients and a follower have many commands in flight. Returns the
-     * positions of the commands of the new client and of the follower, each in call order.
-     */
-    async function crashDuringBursts(leader: number, follower: number): Promise<number[][]> {
-      const callers = [oldClient, newClient, cluster.getNode(follower)];
+    /** Files do not depend on the state machine, so one ledger has them. */
+    async function exchangeFiles(callers = [oldClient, newClient, ...cluster.nodes]) {
+      if (kind === "typed") await files.exchange(callers);
+    }
+
+    /** Kills a leader while the clients and a follower have many commands in flight. */
+    async function crashDuringBursts(leader: number, follower: number): Promise<void> {
+      // This client has yet to learn the cluster's version, which it needs to order its commands.
+      const freshClient = new ReleaseProcess(oldRelease, "fresh client");
+      await freshClient.call("connect", kind, addresses, secret);
+      const callers = [freshClient, oldClient, newClient, cluster.getNode(follower)];
       // The bursts queue behind these commands, so the first response arrives in the midst of them.
       const firsts = callers.map((caller) => load.append(caller));
       const bursts = Promise.all(callers.map((caller) => load.appendEach(caller, 200)));
       const crash = Promise.race(firsts).then(() => cluster.stop(leader, "kill"));
       const [positions] = await Promise.all([bursts, crash, ...firsts]);
-      return positions.slice(1);
+      await freshClient.close();
+      // A store does not order concurrent commands.
+      for (const [at, burst] of kind === "typed" ? positions.entries() : [])
+        expect(burst, callers[at]?.name).toEqual(burst.toSorted((a, b) => a - b));
     }
 
-    async function expectRestore(backup: string, rows: number): Promise<void> {
+    /** Restores a cluster of one node, which can read no file from a peer. */
+    async function restore(release: string, backup: string) {
       const target = await createRealCluster({ size: 1 });
       const directory = join(target.root, "data");
       const options = { cluster: "test", id: 1, members: target.members, directory, secret };
       const config = join(target.root, "config.json");
       writeFileSync(config, JSON.stringify(options));
-      const { code, output } = await runCli(newRelease, "restore", backup, "--config", config);
+      return { options, ...(await runCli(release, "restore", backup, "--config", config)) };
+    }
+
+    /** @param restorer - The release that writes the directory, on which the new one starts. */
+    async function expectRestore(restorer: string, { backup, rows }: Moment): Promise<void> {
+      const { options, code, output } = await restore(restorer, backup);
       expect(code, output).toBe(0);
       const node = await startLedger(newRelease, kind, options);
       await load.expectRows(node, rows);
-      expect((await node.getStatus()).clusterVersion).toBe(2);
+      await files.expectFiles(node);
+      await load.waitFor("version 3", async () => (await node.getStatus()).clusterVersion === 3);
       expect(await node.call("append", [{}])).toBeGreaterThanOrEqual(rows);
       if (load.hasKey) await load.appendWithKey(node);
       await node.close();
     }
 
-    async function expectContinuousRestore(): Promise<void> {
+    async function takeBackup(id: number): Promise<Moment> {
+      const rows = load.acknowledgedRows;
+      const backup = join(root, `${rows}.backup`);
+      await cluster.getNode(id).call("callNode", "backup", backup);
+      return { backup, rows };
+    }
+
+    async function waitForContinuousBackup(): Promise<Moment> {
       const rows = load.acknowledgedRows;
       const now = Date.now();
       await load.waitFor("the continuous backup", async () => {
         const [history] = await newClient.call<BackupHistory[]>("listBackups", { destination });
         return history !== undefined && history.completeAt > now;
       });
-      await expectRestore(destination, rows);
+      return { backup: destination, rows };
     }
 
     await runPhase("all nodes are old", async () => {
@@ -91,26 +121,33 @@ it.for(["typed", "store", "lmdb"])(
         await client.expectOwnRelease();
         load.addClient(client);
       }
+      if (kind === "typed") await load.appendWithKey(oldClient);
+      await exchangeFiles([oldClient, newClient]);
     });
     await runPhase("the new release restores the old backups", async () => {
-      const file = join(root, "old.backup");
-      const rows = load.acknowledgedRows;
-      await cluster.getNode(1).call("callNode", "backup", file);
-      await expectRestore(file, rows);
-      await expectContinuousRestore();
+      await expectRestore(newRelease, await takeBackup(1));
+      await expectRestore(newRelease, await waitForContinuousBackup());
     });
     await runPhase("node 1 is upgraded", async () => {
       await cluster.stop(1, "close");
       await cluster.start(1, newRelease);
     });
     await runPhase("old sends a snapshot to new", () => cluster.restartFromSnapshot(1, newRelease));
-    await runPhase("new leads and crashes, and old receives the resent calls", async () => {
+    await runPhase("new leads, and old restores its backups", async () => {
       await cluster.lead(1);
-      await cluster.verify();
-      await crashDuringBursts(1, 2);
-      await cluster.start(1, newRelease);
+      await exchangeFiles();
+      await expectRestore(oldRelease, await takeBackup(1));
+      await expectRestore(oldRelease, await waitForContinuousBackup());
     });
-    await runPhase("node 2 is upgraded while it leads", async () => {
+    await runPhase("new crashes, and old receives its calls and directory", async () => {
+      await cluster.lead(1);
+      await crashDuringBursts(1, 2);
+      await cluster.start(1, oldRelease);
+      await files.expectFiles(cluster.getNode(1));
+    });
+    await runPhase("node 1 is upgraded again, and node 2 while it leads", async () => {
+      await cluster.stop(1, "close");
+      await cluster.start(1, newRelease);
       await cluster.lead(2);
       await cluster.stop(2, "close");
       await cluster.start(2, newRelease);
@@ -118,40 +155,44 @@ it.for(["typed", "store", "lmdb"])(
     await runPhase("new sends a snapshot to old", () => cluster.restartFromSnapshot(3, oldRelease));
     await runPhase("old leads and crashes, and new receives its calls and directory", async () => {
       await cluster.lead(3);
+      await exchangeFiles();
       await cluster.verify();
+      expect(await cluster.listVersions()).toEqual([2, 2, 2]);
       await crashDuringBursts(3, 1);
       // The leader checks the versions four times a second.
       await sleep(1_000);
-      expect(await cluster.listVersions()).toEqual([1, 1]);
-      // An old member would not record the key.
-      if (kind === "typed")
-        await expect(load.appendWithKey(cluster.getNode(1), 3_000)).rejects.toThrow(
-          "cluster version 2",
-        );
+      expect(await cluster.listVersions()).toEqual([2, 2]);
       await cluster.start(3, newRelease);
     });
-    await runPhase("the version rises, and the old client continues", () =>
-      load.waitFor("version 2", async () => (await cluster.listVersions()).join() === "2,2,2"),
-    );
+    await runPhase("the version rises, and the old client continues", async () => {
+      await load.waitFor(
+        "version 3",
+        async () => (await cluster.listVersions()).join() === "3,3,3",
+      );
+      await exchangeFiles();
+    });
     await runPhase("a leader of the new version crashes under both clients", async () => {
       await cluster.lead(2);
       if (kind === "typed") await load.appendWithKey(newClient);
-      const bursts = await crashDuringBursts(2, 1);
+      await crashDuringBursts(2, 1);
       if (kind === "typed") await load.appendWithKey(cluster.getNode(1));
-      // A store does not order concurrent commands.
-      for (const positions of kind === "typed" ? bursts : [])
-        expect(positions).toEqual(positions.toSorted((a, b) => a - b));
       await cluster.start(2, newRelease);
     });
-    await runPhase("an old member is refused", async () => {
+    await runPhase("the old release refuses the directory and the backups", async () => {
       await cluster.stop(3, "close");
       await cluster.expectRefusal(3, oldRelease);
       await cluster.start(3, newRelease);
+      for (const { backup } of [await takeBackup(1), await waitForContinuousBackup()]) {
+        const { code, output } = await restore(oldRelease, backup);
+        expect(code, output).not.toBe(0);
+        expect(output).toMatch(/format \d, but this release reads format \d/);
+      }
     });
 
     await load.stop();
     expect(await oldClient.call("count")).toBe(load.acknowledgedRows);
+    await files.expectFiles(oldClient);
     // By now, leaders of both releases have continued each other's uploads.
-    await expectContinuousRestore();
+    await expectRestore(newRelease, await waitForContinuousBackup());
   },
 );

@@ -33,6 +33,10 @@ export class MixedCluster {
     return node;
   }
 
+  get nodes(): ReleaseProcess[] {
+    return [...this.#running.values()];
+  }
+
   async start(id: number, project: string): Promise<void> {
     const { kind, root, ...shared } = this.#settings;
     const directory = join(root, `n${id}`);
@@ -98,7 +102,6 @@ export class MixedCluster {
     }
   }
 
-  /** Returns the cluster version of each node whose release reports one. */
   async listVersions(): Promise<number[]> {
     const statuses = await Promise.all([...this.#running.values()].map((node) => node.getStatus()));
     return statuses.flatMap(({ clusterVersion }) => clusterVersion ?? []);
@@ -107,7 +110,7 @@ export class MixedCluster {
   /** Checks that a stopped member can return with an old release neither with nor without data. */
   async expectRefusal(id: number, project: string): Promise<void> {
     await expect(this.start(id, project)).rejects.toThrow(
-      "node.json has format 3, but this release reads format 2. Run the release that wrote it.",
+      "belongs to a cluster of version 3, but this release supports version 2",
     );
     const { kind, root, ...shared } = this.#settings;
     const options = { ...shared, cluster: "test", id, directory: join(root, "empty") };
@@ -118,7 +121,7 @@ export class MixedCluster {
     await this.#load.waitFor(`the ${empty.name} to name the cause`, async () => {
       const { members } = await empty.getStatus();
       const causes = `${empty.stderr} ${members.map((one) => one.connectionError)}`;
-      return /runs the same version|needs a newer release/.test(causes);
+      return causes.includes("too old for the cluster");
     });
     expect((await empty.getStatus()).lastIndex).toBe(0);
     await empty.kill();

@@ -180,7 +180,7 @@ it.each(Array.from({ length: 12 }, (_, at) => at + 1))(
       const id = random.between(1, 3);
       const dependencies = random.chance(1, 4) ? older : newer;
       await cluster.startNode(id, { dependencies }).catch(async (error) => {
-        expect(error.message).toContain("Upgrade Octopii");
+        expect(error.message).toContain("Run the release that wrote it");
         await upgrade(cluster, id);
       });
       await cluster.world.runFor(random.between(0, 900));

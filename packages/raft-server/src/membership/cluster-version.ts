@@ -45,7 +45,7 @@ export class ClusterVersion {
   raise(version: number, index: Index): void {
     if (version > latestClusterVersion)
       throw new Error(
-        `Entry ${index} raises the cluster to version ${version}, but this release supports version ${latestClusterVersion}. Upgrade Octopii.`,
+        `Entry ${index} raises the cluster to version ${version}, but this release supports version ${latestClusterVersion}. Run the release that wrote it, or a newer one.`,
       );
     while (this.current < version) this.#recordIndexes.push(index);
   }

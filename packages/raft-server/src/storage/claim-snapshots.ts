@@ -2,6 +2,7 @@ import { createArgumentError } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import type { GroupId } from "@octopii/raft";
 import { readTextFile, replaceTextFile } from "./files.js";
+import { SnapshotError } from "./snapshot-format.js";
 
 const formatVersion = 1;
 
@@ -36,10 +37,17 @@ export async function claimSnapshots(
   let rival = await findRival();
   if (rival === undefined) {
     const text = await readTextFile(fileSystem, `${directory}/${name}`);
+    const { format, initialVoters: stored } = parseClaim(text);
+    if (typeof format === "number" && format > formatVersion)
+      throw new SnapshotError(
+        "OCTOPII_RAFT_SNAPSHOT_VERSION_UNKNOWN",
+        `${directory}/${name} has format ${format}, but this release reads format ${formatVersion}. Run the release that wrote it, or a newer one.`,
+        { details: { path: `${directory}/${name}`, version: format } },
+      );
     const next = `${JSON.stringify({ format: formatVersion, initialVoters })}\n`;
     if (text === null || (initialVoters !== undefined && text !== next))
       await replaceTextFile(fileSystem, directory, name, next);
-    if (text !== null) return parseVoters(text);
+    if (text !== null) return format === formatVersion && Array.isArray(stored) ? stored : null;
     // Of two nodes that start at once, at least the later one now sees both files.
     rival = await findRival();
     if (rival === undefined) return null;
@@ -51,11 +59,11 @@ export async function claimSnapshots(
   );
 }
 
-function parseVoters(text: string): readonly NodeId[] | null {
+/** A missing or damaged file has no fields. */
+function parseClaim(text: string | null): { format?: unknown; initialVoters?: unknown } {
   try {
-    const { format, initialVoters } = JSON.parse(text);
-    return format === formatVersion && Array.isArray(initialVoters) ? initialVoters : null;
+    return JSON.parse(text ?? "") ?? {};
   } catch {
-    return null;
+    return {};
   }
 }

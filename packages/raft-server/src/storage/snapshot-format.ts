@@ -162,6 +162,9 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
   if (!bytesEqual(checksum, computeChecksum(bytes.subarray(0, end))))
     throw corruptionError(path, 0, "the header checksum does not match");
   const configuration = decodeConfiguration(bytes.subarray(configurationOffset, end));
+  // The checksum has matched, so another release wrote these bytes.
+  if (!configuration.accepted && configuration.rejection.code === "unknownVersion")
+    throw newerConfigurationError(path, bytes[configurationOffset] as number);
   if (!configuration.accepted)
     throw corruptionError(path, configurationOffset, configuration.rejection.message);
   return {
@@ -225,6 +228,11 @@ export function corruptionError(path: string, offset: number, problem: string): 
   return new SnapshotError("OCTOPII_RAFT_SNAPSHOT_CORRUPT", message, {
     details: { path, offset, problem },
   });
+}
+
+function newerConfigurationError(path: string, format: number): SnapshotError {
+  const message = `Snapshot ${path} has a configuration of format ${format}, which this release cannot read. Run the release that wrote it, or a newer one.`;
+  return new SnapshotError("OCTOPII_RAFT_SNAPSHOT_VERSION_UNKNOWN", message, { details: { path } });
 }
 
 function unknownVersionError(path: string, version: number): SnapshotError {

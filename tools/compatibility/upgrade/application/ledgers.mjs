@@ -40,6 +40,7 @@ const storeLedger = store.defineStore({
 const bindTyped = (target) => ({
   ...typedLedger.client(target),
   followCount: () => typedLedger.live(target, "count"),
+  files: target.files,
   close: () => target.close(),
 });
 
@@ -54,7 +55,7 @@ const bindStore = (target) => ({
 });
 
 async function startCore(options, stateMachine) {
-  const node = core.createNode(options, { stateMachine, continuousBackup });
+  const node = core.createNode(options, { stateMachine, continuousBackup, allowFileClients: true });
   await node.start();
   return node;
 }

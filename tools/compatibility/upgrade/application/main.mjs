@@ -1,7 +1,9 @@
 // A node or a client of the release that is installed beside this file. It runs the operations that
 // the test sends over IPC.
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { Session } from "node:inspector";
+import { buffer } from "node:stream/consumers";
 import { listBackups } from "@octopii/backup";
 import { createSecret, loadSecret } from "@octopii/certificates";
 import { ledgers } from "./ledgers.mjs";
@@ -28,6 +30,14 @@ const operations = {
   callNode: (method, ...args) => ledger.node[method](...args),
   append: (rows, options) => ledger.append(rows, { ...patient, ...options }),
   count: () => ledger.count(undefined, patient),
+  putFile: (name, bytes) => ledger.files.put(name, bytes, patient),
+
+  async hashFiles(names) {
+    const hashes = [];
+    for (const name of names)
+      hashes.push(hash("sha256", await buffer(await ledger.files.open(name, patient))));
+    return hashes;
+  },
 
   /** Returns the rows of this node's own replica, once it has every acknowledged one. */
   async readReplica() {

@@ -106,7 +106,7 @@ export function decodeCatalog(row: Uint8Array | undefined): Catalog {
   if (row === undefined) return { tables: new Map(), nextId: 1, dropped: [], ttlChanges: [] };
   const catalog = decodeValue(row) as Catalog;
   if ((catalog.format ?? 1) <= catalogFormat) return catalog;
-  const message = `The store's catalog has format ${catalog.format}, but this release reads up to ${catalogFormat}. Upgrade Octopii.`;
+  const message = `The store's catalog has format ${catalog.format}, but this release reads up to ${catalogFormat}. Run the release of Octopii that wrote it, or a newer one.`;
   throw new StoreError("OCTOPII_SCHEMA_MISMATCH", message);
 }
 

@@ -1,0 +1,79 @@
+// Data of a newer release is not damaged, so it must be neither repaired nor reported as such.
+import { createHash } from "node:crypto";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { keyValueStore, restoreBackup, verifyBackup } from "../../../packages/core/src/index.js";
+import {
+  checkEntryFormat,
+  decodeSnapshot,
+} from "../../../packages/core/src/machines/typed/stored-format.js";
+import { encodeValue } from "../../../packages/extensions/store/src/data/encoding/values.js";
+import { decodeCatalog } from "../../../packages/extensions/store/src/data/machine/catalog.js";
+import { AddressBook } from "../../../packages/raft-server/src/membership/address-book.js";
+import { claimSnapshots } from "../../../packages/raft-server/src/storage/claim-snapshots.js";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
+import { encodeText, readFixture } from "../fixture.js";
+import { copyDisk, getNodeOptions, getSystem, simulate, spawn, startNode } from "../simulation.js";
+
+const newerFormat = 99;
+const refusal = /^(?!.*(damaged|corrupt|another backup)).* 99\b.*release (of Octopii )?that wrote/;
+
+const start = (process: SimulatedProcess, size = 1) =>
+  startNode(process, getNodeOptions(1, size), { stateMachine: keyValueStore() });
+
+it("refuses the snapshot and the backup of a newer cluster version", () =>
+  simulate(async (world) => {
+    const process = spawn(world, 1);
+    const node = await start(process);
+    // The node acts as the newer release until it has closed.
+    const members = new AddressBook([]).encode().with(0, newerFormat);
+    vi.spyOn(AddressBook.prototype, "encode").mockReturnValue(members);
+    vi.spyOn(AddressBook.prototype, "restore").mockImplementation(async (reader) => {
+      await reader.expect(members.length);
+    });
+    onTestFinished(() => void vi.restoreAllMocks());
+    await node.revokeCertificate("A0");
+    await node.snapshot();
+    await node.backup("/newer.backup");
+    await node.close();
+    vi.restoreAllMocks();
+
+    const options = { ...getNodeOptions(1, 1), directory: "/restored" };
+    const system = getSystem(process);
+    await expect(verifyBackup("/newer.backup", system)).rejects.toThrow(refusal);
+    await expect(restoreBackup("/newer.backup", options, system)).rejects.toThrow(refusal);
+    await expect(start(process.restart())).rejects.toThrow(refusal);
+  }));
+
+it("refuses a snapshot with a newer configuration, and quarantines nothing", () =>
+  simulate(async (world) => {
+    const files = readFixture("f1af78e2/core-directories");
+    for (const [path, bytes] of files) {
+      if (!path.startsWith("n1/snapshots/0")) continue;
+      const configurationOffset = 40;
+      const end = configurationOffset + Buffer.from(bytes).readUInt32LE(12);
+      bytes[configurationOffset] = newerFormat;
+      bytes.set(createHash("sha256").update(bytes.subarray(0, end)).digest(), end);
+    }
+    const process = spawn(world, 1, files);
+    await expect(start(process, 2)).rejects.toThrow(refusal);
+    expect([...copyDisk(process).keys()].join()).not.toContain("quarantine");
+  }));
+
+it("refuses a newer owner file of snapshots, and leaves it unchanged", () =>
+  simulate(async (world) => {
+    const files = new Map([["s/group-0.node-1.owner", encodeText(`{"format":${newerFormat}}`)]]);
+    const process = spawn(world, 1, files);
+    const claim = { group: 0, id: 1, initialVoters: [1] };
+    await expect(claimSnapshots(process.fileSystem, "/s", claim)).rejects.toThrow(refusal);
+    expect(copyDisk(process)).toEqual(files);
+  }));
+
+it("refuses a newer entry and snapshot of a typed machine", async () => {
+  const bytes = Uint8Array.of(0xfe, newerFormat, ...new Uint8Array(16));
+  expect(() => checkEntryFormat(bytes)).toThrow(refusal);
+  await expect(decodeSnapshot(ReadableStream.from([bytes]))).rejects.toThrow(refusal);
+});
+
+it("refuses a newer catalog of a store", () => {
+  expect(() => decodeCatalog(encodeValue({ format: newerFormat }))).toThrow(refusal);
+});
