@@ -1,14 +1,16 @@
-import { objectOrEmpty } from "@octopii/common";
+import { addLengthPrefix, objectOrEmpty, readU32 } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { FileInfo } from "../types/files.js";
 
 export const maxNameBytes = 1_024;
 export const maxFileBytes: number = 64 * 1024 ** 3;
+/** A file up to this size may travel in its log entry, and its copy may share a pack. */
+export const maxLoggedBytes: number = 32 * 1024;
 
 /** What identifies and verifies the bytes of one put. */
 export interface FileContent extends Pick<FileInfo, "size" | "checksum"> {
   /**
-   * `INDEX-TAG`: the index of the `stage` entry, and 16 random hexadecimal digits, because a
+   * `INDEX-TAG`: the index of its first entry, and 16 random hexadecimal digits, because a
    * recovery repeats indexes. An ID never returns, so clean-up cannot race with a later put.
    */
   readonly id: string;
@@ -22,6 +24,16 @@ export interface FileRecord extends FileInfo, FileContent {
 
 export type StageEntry = { readonly type: "stage"; readonly tag: string } & Omit<FileRecord, "id">;
 
+/** Stages and publishes a small file at once. The entry's commit puts it on a majority. */
+export interface PutEntry extends Omit<StageEntry, "type"> {
+  readonly type: "put";
+  readonly replace: boolean;
+  /** An index that had committed before the first attempt; see `RecentPuts`. */
+  readonly after: number;
+  /** A view, not a copy. */
+  readonly bytes: Uint8Array;
+}
+
 /**
  * A put logs `stage`, and `publish` once a majority has the bytes, or else `drop`. Later entries
  * name an ID, so a duplicate cannot affect another put. `publish` repeats the size and checksum for
@@ -29,6 +41,7 @@ export type StageEntry = { readonly type: "stage"; readonly tag: string } & Omit
  */
 export type FileEntry =
   | StageEntry
+  | PutEntry
   | ({ readonly type: "publish"; readonly replace: boolean } & FileContent)
   | { readonly type: "drop" | "delete"; readonly id: string; readonly tag?: string };
 
@@ -42,9 +55,16 @@ export const getStageIndex = (id: string): number => Number.parseInt(id, 10);
 
 export const getTag = (id: string): string => id.slice(-16);
 
-export function toFileRecord(index: number, entry: StageEntry): FileRecord {
+export function toFileRecord(index: number, entry: StageEntry | PutEntry): FileRecord {
   const { tag, name, size, checksum, createdAt, node } = entry;
   return { id: `${index}-${tag}`, name, size, checksum, createdAt, node };
+}
+
+/** Returns an entry as a backup sees it, for which a `put` only publishes a file. */
+export function toBackedUpEntry(index: number, entry: FileEntry): Exclude<FileEntry, PutEntry> {
+  if (entry.type !== "put") return entry;
+  const { id, size, checksum } = toFileRecord(index, entry);
+  return { type: "publish", id, size, checksum, replace: entry.replace };
 }
 
 export function toFileInfo({ name, size, checksum, createdAt }: FileInfo): FileInfo {
@@ -63,19 +83,44 @@ export function isFileContent(value: unknown): value is FileContent {
 
 function isFileEntry(value: unknown): value is FileEntry {
   const fields = objectOrEmpty(value);
-  const { type, id, tag, name, createdAt, node, replace } = fields;
+  const { type, id, replace } = fields;
   if (type === "drop" || type === "delete") return isFileId(id);
   if (type === "publish") return isFileContent(value) && typeof replace === "boolean";
-  if (type !== "stage" || !matches(/^[\da-f]{16}$/, tag)) return false;
+  return type === "stage" && describesFile(fields);
+}
+
+function describesFile(fields: Record<string, unknown>): boolean {
+  const { tag, name, createdAt, node } = fields;
+  if (!matches(/^[\da-f]{16}$/, tag)) return false;
   if (typeof name !== "string" || name.length > maxNameBytes) return false;
   return hasSizeAndChecksum(fields) && [createdAt, node].every(Number.isSafeInteger);
 }
 
+/** Returns the parts of an entry: `length u32`, that many bytes of JSON, and the content. */
+export function encodePutEntry({ bytes, ...fields }: PutEntry): Uint8Array[] {
+  return [...addLengthPrefix([Buffer.from(JSON.stringify(fields))]), bytes];
+}
+
+/** Returns null if the entry is malformed. */
+export function decodePutEntry(data: Uint8Array): PutEntry | null {
+  if (data.length < 4) return null;
+  const end = 4 + readU32(data, 0);
+  const fields = objectOrEmpty(parseJson(data.subarray(4, end)));
+  const { type, size, replace, after } = fields;
+  if (type !== "put" || size !== data.length - end || size > maxLoggedBytes) return null;
+  if (typeof replace !== "boolean" || !Number.isSafeInteger(after)) return null;
+  return describesFile(fields) ? ({ ...fields, bytes: data.subarray(end) } as PutEntry) : null;
+}
+
 /** Decodes an entry's JSON. Returns null if it is malformed. */
 export function decodeFileEntry(bytes: Uint8Array): FileEntry | null {
+  const value = parseJson(bytes);
+  return isFileEntry(value) ? value : null;
+}
+
+function parseJson({ buffer, byteOffset, length }: Uint8Array): unknown {
   try {
-    const value: unknown = JSON.parse(Buffer.from(bytes).toString());
-    return isFileEntry(value) ? value : null;
+    return JSON.parse(Buffer.from(buffer, byteOffset, length).toString());
   } catch {
     return null;
   }

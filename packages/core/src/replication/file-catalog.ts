@@ -13,18 +13,28 @@ import {
   type FileRecord,
   getStageIndex,
   getTag,
+  type PutEntry,
   type StageEntry,
   toFileRecord,
 } from "../protocol/file-entry.js";
+import { type RecentPut, RecentPuts } from "./recent-puts.js";
 
 /** A constant, because replicas with different limits would diverge. */
 export const maxFiles = 1_000_000;
 /** The section that follows the catalog starts with a 1, so a reader can tell them apart. */
 const sectionMarker = 2;
+/** Takes the place of {@link sectionMarker} once there has been a `put` entry. */
+const markerWithPuts = 3;
 const recordsPerChunk = 500;
 
 export type CatalogChange =
-  | { readonly type: "staged" | "published"; readonly file: FileRecord }
+  | { readonly type: "staged"; readonly file: FileRecord }
+  /** `bytes` is the content in a `put` entry, which the listener must not keep. */
+  | {
+      readonly type: "published";
+      readonly file: FileRecord;
+      readonly bytes: Uint8Array | undefined;
+    }
   | { readonly type: "removed"; readonly file: FileRecord; readonly tag: string | undefined }
   | { readonly type: "restored" };
 
@@ -34,6 +44,7 @@ export interface CatalogView {
   readonly staged: readonly FileRecord[];
   /** Sorted by name. */
   readonly published: Iterable<FileRecord>;
+  readonly recentPuts?: readonly RecentPut[];
 }
 
 function compareNames(a: string, b: string): number {
@@ -53,6 +64,12 @@ export class FileCatalog {
   index: Index = 0;
   /** The total size of the published files. */
   bytes = 0;
+  /**
+   * The files of the `put` entries that this process has applied, until it has a copy of them. Not
+   * replicated. It is kept here, because a start applies entries before the copies are known.
+   */
+  readonly unsaved: Map<string, FileRecord> = new Map();
+  #recentPuts = new RecentPuts();
   #byId = new Map<string, FileRecord>();
   /** By tag, so that a resent `stage` finds its first attempt. */
   #staged = new Map<string, FileRecord>();
@@ -103,9 +120,10 @@ export class FileCatalog {
   }
 
   view(): CatalogView {
+    const recentPuts = this.#recentPuts.list();
     const tree = this.#published.clone();
     const published = { [Symbol.iterator]: () => tree.values() };
-    return { index: this.index, staged: this.listStaged(), published };
+    return { index: this.index, staged: this.listStaged(), published, recentPuts };
   }
 
   /** The listener runs while entries are applied, and must not throw. */
@@ -115,13 +133,15 @@ export class FileCatalog {
   }
 
   /**
-   * @returns The ID if it is now staged, published or deleted as the entry requests, `exists` or
-   *   `full` for a refusal, and otherwise an empty string. Null if the catalog has passed `index`.
+   * @returns The ID if it is now staged, published or deleted as the entry requests, `exists`,
+   *   `full` or `stale` for a refusal, and otherwise an empty string. Null if the catalog has
+   *   passed `index`.
    */
   apply(index: Index, entry: FileEntry): string | null {
     if (index <= this.index) return null;
     this.index = index;
     if (entry.type === "stage") return this.#stage(entry);
+    if (entry.type === "put") return this.#put(entry);
     const file = this.#byId.get(entry.id);
     if (file === undefined) return "";
     const isStaged = this.isStaged(file.id);
@@ -139,7 +159,7 @@ export class FileCatalog {
   #stage(entry: StageEntry): string {
     const known = this.#staged.get(entry.tag);
     if (known !== undefined) return known.id;
-    if (this.#byId.size >= maxFiles && this.find(entry.name) === undefined) return "full";
+    if (!this.#hasRoomFor(entry.name)) return "full";
     const file = toFileRecord(this.index, entry);
     this.#staged.set(entry.tag, file);
     this.#byId.set(file.id, file);
@@ -147,9 +167,32 @@ export class FileCatalog {
     return file.id;
   }
 
+  #put(entry: PutEntry): string {
+    const { tag, name, after } = entry;
+    const known = this.#recentPuts.getResult(tag);
+    if (known !== undefined) return known;
+    if (!this.#recentPuts.reaches(after)) {
+      const current = this.find(name)?.id;
+      return current !== undefined && getTag(current) === tag ? current : "stale";
+    }
+    let result = "full";
+    if (this.#hasRoomFor(name)) {
+      const file = toFileRecord(this.index, entry);
+      this.#byId.set(file.id, file);
+      this.unsaved.set(file.id, file);
+      result = this.#publish(file, entry.replace, entry.bytes);
+    }
+    this.#recentPuts.add([tag, this.index, result]);
+    return result;
+  }
+
+  #hasRoomFor(name: string): boolean {
+    return this.#byId.size < maxFiles || this.find(name) !== undefined;
+  }
+
   /** Equal content replaces the old ID too, so that a put repairs a file that has been lost. */
-  #publish(file: FileRecord, replace: boolean): string {
-    this.#staged.delete(getTag(file.id));
+  #publish(file: FileRecord, replace: boolean, bytes?: Uint8Array): string {
+    if (bytes === undefined) this.#staged.delete(getTag(file.id));
     const old = this.find(file.name);
     if (old !== undefined && old.checksum !== file.checksum && !replace) {
       this.#forget(file);
@@ -158,12 +201,13 @@ export class FileCatalog {
     this.#published.set(file.name, file);
     this.bytes += file.size - (old?.size ?? 0);
     if (old !== undefined) this.#forget(old);
-    this.#emit({ type: "published", file });
+    this.#emit({ type: "published", file, bytes });
     return file.id;
   }
 
   #forget(file: FileRecord, tag?: string): void {
     this.#byId.delete(file.id);
+    this.unsaved.delete(file.id);
     this.#emit({ type: "removed", file, tag });
   }
 
@@ -176,7 +220,8 @@ export class FileCatalog {
    * arrives, because a million files at once would block the event loop for seconds.
    */
   async restore(reader: ChunkReader): Promise<void> {
-    if ((await reader.peek()) !== sectionMarker) return;
+    const marker = await reader.peek();
+    if (marker !== sectionMarker && marker !== markerWithPuts) return;
     const index = readU64(await reader.expect(9), 1);
     const next = new FileCatalog();
     await readList<FileRecord>(reader, (file) => {
@@ -189,8 +234,12 @@ export class FileCatalog {
       next.#byId.set(file.id, file);
       next.bytes += file.size;
     });
+    if (marker === markerWithPuts)
+      await readList<RecentPut>(reader, (put) => next.#recentPuts.add(put));
     if (index <= this.index) return;
     this.index = index;
+    this.unsaved.clear();
+    this.#recentPuts = next.#recentPuts;
     this.bytes = next.bytes;
     this.#staged = next.#staged;
     this.#published = next.#published;
@@ -200,17 +249,20 @@ export class FileCatalog {
 }
 
 /**
- * Encodes nothing before the first file entry. Afterwards: `marker u8, index u64`, the staged files
- * and the published ones. Each list is a series of `length u32, JSON array`, the last one empty.
+ * Encodes nothing before the first file entry. Afterwards: `marker u8, index u64`, the staged
+ * files, the published ones, and any recent puts. Each list is a series of `length u32, JSON array`,
+ * the last one empty.
  */
-export function* encodeCatalog({ index, staged, published }: CatalogView): Generator<Uint8Array> {
+export function* encodeCatalog(view: CatalogView): Generator<Uint8Array> {
+  const { index, staged, published, recentPuts = [] } = view;
   if (index === 0) return;
   const header = new Uint8Array(9);
-  header[0] = sectionMarker;
+  header[0] = recentPuts.length > 0 ? markerWithPuts : sectionMarker;
   writeU64(header, 1, index);
   yield header;
   yield* encodeList(staged);
   yield* encodeList(published);
+  if (recentPuts.length > 0) yield* encodeList(recentPuts);
 }
 
 function* encodeList(items: Iterable<unknown>): Generator<Uint8Array> {

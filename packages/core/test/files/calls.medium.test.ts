@@ -180,10 +180,11 @@ it("creates no folder and reports nothing in a cluster without files", async () 
 });
 
 it("queues a burst of puts", async () => {
-  const { files, run, settle, countCopies } = await setUp("follower");
+  const { files, run, settle, nodes } = await setUp("follower");
   await run(Promise.all(Array.from({ length: 600 }, (_, at) => files.put(`${at}`, small))));
   await settle();
-  expect(countCopies()).toEqual([600, 600, 600]);
+  for (const node of nodes)
+    expect(node.status().files).toMatchObject({ count: 600, missingCount: 0, isComplete: true });
 });
 
 it("fails a whole queue of puts within two timeouts of an outage", async () => {

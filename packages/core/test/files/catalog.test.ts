@@ -2,8 +2,9 @@ import { Readable } from "node:stream";
 import { ChunkReader } from "@octopii/common";
 import { expect, it } from "vitest";
 import { decodeEnvelope, encodeFileEntry } from "../../src/protocol/envelope.js";
-import type { FileEntry, StageEntry } from "../../src/protocol/file-entry.js";
+import type { FileEntry, PutEntry, StageEntry } from "../../src/protocol/file-entry.js";
 import { encodeCatalog, FileCatalog } from "../../src/replication/file-catalog.js";
+import { maxRecentPuts } from "../../src/replication/recent-puts.js";
 
 const stage = (tag: number, name = "f", digit = "a"): StageEntry => ({
   type: "stage",
@@ -70,4 +71,36 @@ it("encodes a view that later entries do not change, and never goes back", async
 it("rejects an entry before cluster version 2, or with an ID that is a path", () => {
   expect(decodeEnvelope(encodeFileEntry(stage(1)), 1).kind).toBe("malformed");
   expect(decodeEnvelope(encodeFileEntry({ type: "drop", id: "../log" })).kind).toBe("malformed");
+});
+
+const put = (tag: number, name: string, after: number): PutEntry => ({
+  ...stage(tag, name),
+  type: "put",
+  replace: true,
+  after,
+  bytes: Buffer.of(7),
+});
+
+it("applies a put once, also after a snapshot, and refuses one that it may have forgotten", async () => {
+  const { catalog, apply } = setUp();
+  const [deleted, kept] = [apply(put(1, "deleted", 0)), apply(put(2, "kept", 0))];
+  apply({ type: "delete", id: deleted });
+  const copy = new FileCatalog();
+  await restore(copy, encodeCatalog(catalog.view()));
+  expect([copy.apply(4, put(1, "deleted", 0)), copy.count]).toEqual([deleted, 1]);
+  for (let tag = 3; tag < 3 + maxRecentPuts; tag++) apply(put(tag, "other", catalog.index));
+  await restore(copy, encodeCatalog(catalog.view()));
+  for (const one of [catalog, copy]) {
+    const resent = [put(1, "deleted", 0), put(2, "kept", 0)];
+    expect(resent.map((entry) => one.apply(one.index + 1, entry))).toEqual(["stale", kept]);
+    expect(one.count).toBe(2);
+  }
+});
+
+it("rejects a put entry before cluster version 3, or with the wrong length", () => {
+  const data = encodeFileEntry(put(1, "f", 0));
+  expect(decodeEnvelope(data, 3)).toMatchObject({ entry: { name: "f", bytes: { 0: 7 } } });
+  expect(decodeEnvelope(data, 2).kind).toBe("malformed");
+  for (let length = 6; length < data.length; length++)
+    expect(decodeEnvelope(data.subarray(0, length)).kind).toBe("malformed");
 });

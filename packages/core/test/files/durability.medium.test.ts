@@ -2,7 +2,8 @@ import { getAddress } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
 import { startFileCluster } from "./failing-cluster.js";
 
-const content = Buffer.alloc(100, 7);
+/** Too large for the log, so that a put stages it. */
+const content = Buffer.alloc(40_000, 7);
 
 it("does not count a learner or a minority", async () => {
   const { run, leader, startFourth } = await startFileCluster(new Set([2, 3]));

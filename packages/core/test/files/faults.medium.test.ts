@@ -189,7 +189,7 @@ it("finishes a put across a change of leaders, and reads stale without a quorum"
   await run(put);
   crash(...nodes.map((node) => node.id).filter((other) => other !== id));
   expect(sha256(await run(readAll(files, "f", { consistency: "stale" })))).toBe(sha256(medium));
-  await expect(run(files.put("g", small))).rejects.toMatchObject({ outcome: "failed" });
+  await expect(run(files.put("g", medium))).rejects.toMatchObject({ outcome: "failed" });
 });
 
 it("runs beside the commands of a typed machine", async () => {

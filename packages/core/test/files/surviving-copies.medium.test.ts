@@ -5,6 +5,8 @@ import { readAll } from "./support.js";
 
 type Cluster = ReturnType<typeof createCluster>;
 
+/** "b" is too large for the log, which would otherwise count as a copy. */
+const contents = { a: Buffer.from("a"), b: Buffer.alloc(40_000, "b") };
 const isCopy = (path: string): boolean => path.startsWith("/data/blobs/");
 const listCopies = (cluster: Cluster, id: number): string[] =>
   [...cluster.image(id).keys()].filter(isCopy).sort();
@@ -19,7 +21,7 @@ async function createStoppedCluster(): Promise<Cluster> {
   for (const node of cluster.nodes) await cluster.run(node.snapshot());
   await cluster.run(files.delete("deleted"));
   await cluster.world.runFor(3_000);
-  await cluster.run(files.put("b", Buffer.from("b")));
+  await cluster.run(files.put("b", contents.b));
   await cluster.world.runFor(1_000);
   cluster.crash(1, 2, 3);
   expect(listCopies(cluster, 1)).toHaveLength(2);
@@ -51,7 +53,8 @@ it("keeps the copies through a quarantine, and serves them after a recovery", as
   cluster.crash(1);
   await cluster.start(1);
   const { files } = await cluster.elect();
-  for (const name of ["a", "b"]) expect(String(await cluster.run(readAll(files, name)))).toBe(name);
+  for (const [name, bytes] of Object.entries(contents))
+    expect(await cluster.run(readAll(files, name))).toEqual(bytes);
 });
 
 describe("a directory with nothing but copies", () => {

@@ -5,7 +5,8 @@ import type { Node } from "../../src/index.js";
 import { StageGate } from "../../src/replication/stage-gate.js";
 import { startFileCluster } from "./failing-cluster.js";
 
-const content = Buffer.alloc(100, 7);
+/** Too large for the log, so that a put stages it. */
+const content = Buffer.alloc(40_000, 7);
 const timeout = { code: "OCTOPII_TIMEOUT", outcome: "failed" };
 
 it.each<[string, (node: Node) => Promise<void>, number[]]>([
@@ -86,6 +87,15 @@ it.each([-10, -2, 0, 2, 20])(
     expect(results.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
   },
 );
+
+it("counts no entry of a small file as a copy for a change of voters", async () => {
+  const failing = new Set([3]);
+  const { run, leader } = await startFileCluster(failing);
+  await run(leader.files.put("a", Buffer.from("small")));
+  await expect(run(leader.remove(2))).rejects.toMatchObject(timeout);
+  failing.clear();
+  await run(leader.remove(2, { timeoutMs: 10_000 }));
+});
 
 it("names a file that no member has, and accepts the change once it is deleted", async () => {
   const cluster = await startFileCluster(new Set());

@@ -258,7 +258,8 @@ describe("a continuous backup", () => {
   it("passes a file that no member has, and a restore lists it", async () => {
     const cluster = await startWithFiles();
     cluster.destination.before = () => Promise.reject(new Error("503 Slow Down"));
-    await cluster.put("lost");
+    // The log would keep a small file.
+    await cluster.put("lost", 40_000);
     cluster.crash(1, 2, 3);
     cluster.destination.before = () => undefined;
     await cluster.start();

@@ -18,6 +18,8 @@ import { writeClient } from "./support/lossy-node.js";
 
 const directory = temporaryDirectory();
 const cluster = "builds";
+/** Too large for the log, from which a survivor could read it. */
+const second = "second".repeat(6_000);
 const store = defineStore({
   name: cluster,
   tables: { ready: table<boolean>() },
@@ -77,7 +79,7 @@ it("restores a store's files from a backup file, and as of a revision or a time"
   await expect.poll(() => node.cluster.status().lastBackupAt, { timeout: 20_000 }).toBeTruthy();
   await node.cluster.files.put("a", Buffer.from("first"));
   const revision = await node.commands.markReady("a");
-  await node.cluster.files.put("b", Buffer.from("second"));
+  await node.cluster.files.put("b", Buffer.from(second));
   await node.commands.markReady("b");
   const time = new Date(Date.now() + 1).toISOString();
   expect((await octopii("backup", file, "--config", config)).stdout).toContain(", 2 files, ");
@@ -95,12 +97,12 @@ it("restores a store's files from a backup file, and as of a revision or a time"
   await node.cluster.files.delete("a");
   await node.close();
 
-  expect(await restore(file)).toEqual(["first", "second"]);
+  expect(await restore(file)).toEqual(["first", second]);
   await restoreNode(store, file, getOptions("from-code"));
-  expect(await readFiles("from-code")).toEqual(["first", "second"]);
-  expect(await restore(destination)).toEqual(["second"]);
+  expect(await readFiles("from-code")).toEqual(["first", second]);
+  expect(await restore(destination)).toEqual([second]);
   expect(await restore(destination, "--at-revision", `${revision}`)).toEqual(["first"]);
-  expect(await restore(destination, "--at", time)).toEqual(["first", "second"]);
+  expect(await restore(destination, "--at", time)).toEqual(["first", second]);
 
   const survivor = join(directory, "old.json");
   writeFileSync(survivor, JSON.stringify({ ...getOptions("old"), ...paths, backup: destination }));
@@ -111,7 +113,7 @@ it("restores a store's files from a backup file, and as of a revision or a time"
   });
   cpSync(join(directory, "from-code/blobs"), join(directory, "old/blobs"), { recursive: true });
   expect((await octopii("recover", "--yes", "--config", survivor)).code).toBe(0);
-  expect(await readFiles("old")).toEqual(["second"]);
+  expect(await readFiles("old")).toEqual([second]);
 
   const history = readdirSync(destination).find((name) => /^\d+$/.test(name)) as string;
   rmSync(join(destination, history, "files"), { recursive: true });

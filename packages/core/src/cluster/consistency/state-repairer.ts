@@ -134,7 +134,7 @@ export class StateRepairer {
         if (message instanceof Uint8Array) await writer?.write(message);
         else {
           index = message.index;
-          writer = await snapshots.create(memberGroup, message);
+          writer = await group.snapshotGate.wrap(snapshots).create(memberGroup, message);
         }
       }
       await writer?.commit();

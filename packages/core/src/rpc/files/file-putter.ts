@@ -24,6 +24,7 @@ import { CoreError, isCoreError } from "../../types/errors.js";
 import type { FileInfo, PutOptions, PutProgress } from "../../types/files.js";
 import type { Proposer } from "../proposer.js";
 import { collectMajority, type FileParts, type PutLimits } from "./collect-majority.js";
+import { putInLog } from "./put-in-log.js";
 
 /** The content of a put. Without `bytes`, it is in the incoming file of the put's tag. */
 type Received = Omit<FileContent, "id"> & { readonly bytes?: Uint8Array };
@@ -132,7 +133,7 @@ export class FilePutter {
         node: config.id,
       };
       try {
-        await this.#replicate(parts, stage, bytes, options.replace === true, limits);
+        await this.#replicate(parts, stage, bytes, options, limits);
       } finally {
         turns.release();
       }
@@ -214,7 +215,7 @@ export class FilePutter {
     parts: FileParts,
     stage: StageEntry,
     bytes: Uint8Array | undefined,
-    replace: boolean,
+    { replace = false, onProgress: wantsProgress }: PutOptions,
     limits: PutLimits,
   ): Promise<void> {
     const { group, files } = parts;
@@ -224,6 +225,14 @@ export class FilePutter {
     files.claims.add(tag);
     this.#life.pending.begin();
     try {
+      // A commit does not say which members have the file, which `onProgress` reports.
+      if (bytes !== undefined && !wantsProgress) {
+        const commit = (entry: FileEntry, state: RetryState) => this.commit(entry, limits, state);
+        const result = await putInLog(parts, { ...stage, replace, bytes }, publishing, commit);
+        if (result === "full") throw createFullError();
+        if (result === "exists") throw createExistsError(name);
+        if (result !== null) return this.#recordProgress();
+      }
       id = await this.commit(stage, limits);
       if (id === "full") throw createFullError();
       // Raft changes its configuration after a whole batch of entries, and so after the catalog.

@@ -118,7 +118,6 @@ async function* put(
     wake();
   };
   const onProgress = (progress: PutProgress): void => {
-    if (!wantsProgress || isQuiet) return;
     latest.set(progress.member, progress);
     wake();
   };
@@ -127,7 +126,8 @@ async function* put(
     timer?.cancel();
     wake();
   };
-  const result = files.put(name, source, { replace, timeoutMs, signal, onProgress } as PutOptions);
+  const options = { replace, timeoutMs, signal, ...(wantsProgress && !isQuiet && { onProgress }) };
+  const result = files.put(name, source, options as PutOptions);
   if (Number.isFinite(pulseMs)) pulse(wantsProgress === true);
   result.then(onSettled, onSettled);
   while (!isSettled || latest.size > 0) {

@@ -5,6 +5,7 @@ import type { Timekeeper } from "../../cluster/time/timekeeper.js";
 import type { NodeContext } from "../../context/node-context.js";
 import type { NodeParts } from "../../context/node-parts.js";
 import { decodeEnvelope, encodeNonce } from "../../protocol/envelope.js";
+import { toBackedUpEntry } from "../../protocol/file-entry.js";
 import type { BackedUpNode } from "../../types/backup-extension.js";
 import type { Feature } from "../../types/feature.js";
 import type { FileKeeper } from "../files/file-keeper.js";
@@ -77,7 +78,7 @@ export function createBackedUpNode(node: BackupParts): BackedUpNode {
     decodeFileEntry({ index, kind, data }) {
       if (kind !== "command") return null;
       const envelope = decodeEnvelope(data, group.addressBook.version.getAt(index));
-      return envelope.kind === "file" ? envelope.entry : null;
+      return envelope.kind === "file" ? toBackedUpEntry(index, envelope.entry) : null;
     },
     readFile: (file, signal) => node.files.reader.read(file, { signal }),
     expectConsistentLog: () => group.expectConsistentLog(),

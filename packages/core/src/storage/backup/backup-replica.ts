@@ -10,7 +10,7 @@ import {
 import { decodeConfigurationChange } from "@octopii/raft/internal";
 import { AddressBook, encodeSnapshotFile } from "@octopii/raft-server/internal";
 import { decodeEnvelope, encodePlain } from "../../protocol/envelope.js";
-import type { FileEntry, FileRecord } from "../../protocol/file-entry.js";
+import { type FileEntry, type FileRecord, toBackedUpEntry } from "../../protocol/file-entry.js";
 import { splitBytes } from "../../protocol/file-methods.js";
 import { adaptForRaft } from "../../replication/raft-adapter.js";
 import { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
@@ -69,9 +69,9 @@ export class BackupReplica {
   }
 
   /** Returns null unless an entry changes the replicated files. */
-  decodeFileEntry({ kind, data }: Entry): FileEntry | null {
+  decodeFileEntry({ index, kind, data }: Entry): FileEntry | null {
     const envelope = kind === "command" ? decodeEnvelope(data) : null;
-    return envelope?.kind === "file" ? envelope.entry : null;
+    return envelope?.kind === "file" ? toBackedUpEntry(index, envelope.entry) : null;
   }
 
   /** Whether an entry is a store's write. */

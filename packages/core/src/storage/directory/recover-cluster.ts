@@ -10,6 +10,7 @@ import { FileCatalog } from "../../replication/file-catalog.js";
 import { readCatalog } from "../../replication/snapshot-layout.js";
 import type { NodeOptions } from "../../types/node-options.js";
 import { CopyStore } from "../files/copy-store.js";
+import { PackStore } from "../files/pack-store.js";
 import { createDirectoryOwner } from "./directory-owner.js";
 
 /**
@@ -99,10 +100,13 @@ async function recoverNode(
       const envelope = kind === "command" ? decodeEnvelope(data) : null;
       if (envelope?.kind === "file") catalog.apply(index, envelope.entry);
     }
-    const held = new Set(await new CopyStore({ directory, ...dependencies }).list());
+    const copies = new CopyStore({ directory, ...dependencies });
+    const held = new Set(await copies.list());
+    const packs = new PackStore(copies);
+    await packs.load({ isReadOnly: true });
     missingFiles = catalog
       .listPublished()
-      .filter((file) => !held.has(file.id))
+      .filter(({ id }) => !held.has(id) && !packs.has(id) && !catalog.unsaved.has(id))
       .map(({ name }) => name);
   };
   const info = await recoverRaftServer(

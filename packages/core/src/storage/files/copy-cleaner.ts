@@ -1,14 +1,20 @@
 import type { Index } from "@octopii/raft";
 import type { FileCatalog } from "../../replication/file-catalog.js";
 import type { CopyStore } from "./copy-store.js";
+import type { PackStore } from "./pack-store.js";
 
 /** The removals that run at once, and share the fsyncs of their folders. */
 const batchSize = 64;
+/** The removal of a packed copy awaits nothing, so a pass could otherwise block the event loop. */
+const maxRemovalsPerPass = 50_000;
 
 /** Removes the copies whose IDs have left the catalog, once nothing reads or retains them. */
 export class CopyCleaner {
+  /** Set it to make the next pass erase every deleted member of a pack. */
+  isUrgent = false;
   readonly #catalog: FileCatalog;
   readonly #copies: CopyStore;
+  readonly #packs: PackStore;
   /** The copies to remove, each with an index at which the catalog lacked it, in that order. */
   readonly #garbage = new Map<string, Index>();
   /** Copies that arrived before their `stage` entry. They wait until the catalog has reached it. */
@@ -17,23 +23,28 @@ export class CopyCleaner {
   readonly #retentions = new Set<() => Index>();
   #isRunning = false;
 
-  constructor(catalog: FileCatalog, copies: CopyStore) {
+  constructor(catalog: FileCatalog, copies: CopyStore, packs: PackStore) {
     this.#catalog = catalog;
     this.#copies = copies;
+    this.#packs = packs;
   }
 
-  /** Call it when a copy appears, or when its ID may have left the catalog. */
-  review(id: string): void {
+  /**
+   * Call it when a copy appears, or when its ID may have left the catalog.
+   * @param isPassed - Whether the log has been applied beyond the ID, even if the catalog's own
+   *   index has not reached it.
+   */
+  review(id: string, isPassed = false): void {
     this.#unknown.delete(id);
-    if (!this.#copies.has(id) || this.#catalog.get(id) !== undefined) return;
-    if (!this.#catalog.isGone(id)) this.#unknown.add(id);
+    if (this.#catalog.get(id) !== undefined || !this.#has(id)) return;
+    if (!isPassed && !this.#catalog.isGone(id)) this.#unknown.add(id);
     else if (!this.#garbage.has(id)) this.#garbage.set(id, this.#catalog.index);
   }
 
   /** Whether every copy that was deleted up to `index` has been removed. */
   isClean(index: Index): boolean {
     const [oldest = Infinity] = this.#garbage.values();
-    return oldest > index;
+    return oldest > index && this.#packs.isClean(index);
   }
 
   /** Keeps a copy until the result is called. */
@@ -68,15 +79,29 @@ export class CopyCleaner {
     for (const id of [...this.#unknown]) this.review(id);
     const { isShort } = this.#copies.space;
     this.#copies.space.isShort = false;
+    const isThorough = isShort || this.isUrgent;
+    this.isUrgent = false;
     const batch: Promise<unknown>[] = [];
+    let count = 0;
     for (const [id, index] of this.#garbage) {
       if (signal.aborted || (!isShort && this.#isRetained(index))) break;
-      if (!this.#readers.has(id)) batch.push(remove(id));
+      if (this.#readers.has(id)) continue;
+      if (++count > maxRemovalsPerPass) break;
+      // A damaged member of a pack has been repaired with a copy of its own, so a file may be both.
+      const isOnlyPacked = this.#packs.has(id) && !this.#copies.has(id);
+      this.#packs.remove(id, index);
+      if (isOnlyPacked) this.#garbage.delete(id);
+      else batch.push(remove(id));
       if (batch.length === batchSize) await Promise.all(batch.splice(0));
     }
     await Promise.all(batch);
+    await this.#packs.compact(isThorough, signal).catch((error: unknown) => failures.push(error));
     this.#isRunning = false;
     if (failures.length > 0) throw failures[0];
+  }
+
+  #has(id: string): boolean {
+    return this.#copies.has(id) || this.#packs.has(id);
   }
 
   #isRetained(index: Index): boolean {

@@ -4,6 +4,7 @@ import { listMembers } from "@octopii/raft";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
 import type { NodeParts } from "../../context/node-parts.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
+import type { FileContent } from "../../protocol/file-entry.js";
 import { type CopyRequest, copyMethod, type WantedFile } from "../../protocol/file-methods.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import { blockBytes } from "./blocks.js";
@@ -25,6 +26,7 @@ interface CopyReaderOwner {
   /** Aborts when the node closes. */
   readonly closed: AbortSignal;
   load(): Promise<void>;
+  readSmall(file: FileContent): Promise<Uint8Array | undefined>;
   onDamage(id: string, error: unknown): void;
 }
 
@@ -121,6 +123,8 @@ export class CopyReader {
     const { clock } = this.#node;
     const { copies, cleaner, closed } = this.#owner;
     await this.#owner.load();
+    const small = copies.has(file.id) ? undefined : await this.#owner.readSmall(file);
+    if (small !== undefined) return yield* start < end ? [small.subarray(start, end)] : [];
     if (!copies.has(file.id)) throw new CoreError("OCTOPII_CORE_FILE_LOST", "It has no copy.");
     const unpin = cleaner.pin(file.id);
     try {

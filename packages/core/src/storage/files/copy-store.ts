@@ -46,16 +46,16 @@ export class CopyStore {
   readonly space: SpaceBudget;
   readonly diskLoad: DiskLoad = { busyWriters: 0, finishedOperations: 0 };
   readonly #receiving = new Semaphore(maxReceiving);
-  readonly #fileSystem: FileSystem;
-  readonly #root: string;
-  readonly #folders: FolderSyncer;
+  readonly fileSystem: FileSystem;
+  readonly root: string;
+  readonly folders: FolderSyncer;
   readonly #ids = new Set<string>();
 
   constructor(settings: CopyStoreSettings) {
-    this.#fileSystem = settings.fileSystem;
-    this.#root = `${settings.directory}/${blobsFolder}`;
-    this.#folders = new FolderSyncer(settings.fileSystem, settings.directory);
-    this.space = new SpaceBudget(settings, this.#root);
+    this.fileSystem = settings.fileSystem;
+    this.root = `${settings.directory}/${blobsFolder}`;
+    this.folders = new FolderSyncer(settings.fileSystem, settings.directory);
+    this.space = new SpaceBudget(settings, this.root);
   }
 
   /** The durable copies, from {@link load} on. They may be damaged. */
@@ -78,20 +78,20 @@ export class CopyStore {
   async load(): Promise<void> {
     for await (const { folder, names } of this.#listFolders()) {
       for (const name of names)
-        if (name.endsWith(".tmp")) await this.#fileSystem.remove(`${folder}/${name}`);
+        if (name.endsWith(".tmp")) await this.fileSystem.remove(`${folder}/${name}`);
       // A process may have died before it synced a name, which a power loss could still remove.
-      await this.#folders.make(folder);
-      await this.#folders.commit(folder);
+      await this.folders.make(folder);
+      await this.folders.commit(folder);
       for (const name of names)
         if (isFileId(name) && this.#getFolder(name) === folder) this.#ids.add(name);
     }
   }
 
   async *#listFolders(): AsyncGenerator<{ folder: string; names: string[] }> {
-    for (const name of await this.#fileSystem.readDirectory(this.#root).catch(ifMissing([]))) {
+    for (const name of await this.fileSystem.readDirectory(this.root).catch(ifMissing([]))) {
       if (!/^([\da-f]{2}|incoming)$/.test(name)) continue;
-      const folder = `${this.#root}/${name}`;
-      yield { folder, names: await this.#fileSystem.readDirectory(folder) };
+      const folder = `${this.root}/${name}`;
+      yield { folder, names: await this.fileSystem.readDirectory(folder) };
     }
   }
 
@@ -114,16 +114,16 @@ export class CopyStore {
     options: WriteOptions & { readonly signal: AbortSignal },
   ): Promise<Omit<FileContent, "id">> {
     const turns = { permits: this.#receiving, signal: options.signal };
-    const target = { folder: `${this.#root}/incoming`, path: this.#getIncoming(tag), tag, turns };
+    const target = { folder: `${this.root}/incoming`, path: this.#getIncoming(tag), tag, turns };
     return this.#writeFile(target, chunks, options);
   }
 
   async adopt(id: string): Promise<void> {
-    await this.#commit(this.#getIncoming(getTag(id)), id, `${this.#root}/incoming`);
+    await this.#commit(this.#getIncoming(getTag(id)), id, `${this.root}/incoming`);
   }
 
   discard(tag: string): Promise<void> {
-    return this.#fileSystem.remove(this.#getIncoming(tag)).catch(ignore);
+    return this.fileSystem.remove(this.#getIncoming(tag)).catch(ignore);
   }
 
   /**
@@ -140,7 +140,7 @@ export class CopyStore {
   ): AsyncGenerator<Uint8Array> {
     if (start >= end) return;
     const path = `${this.#getFolder(file.id)}/${file.id}`;
-    const handle = await this.#fileSystem.open(path, { mode: "read" });
+    const handle = await this.fileSystem.open(path, { mode: "read" });
     const reader = new BlockReader(handle, file, end);
     try {
       for (let at = start; at < Math.min(end, file.size);) {
@@ -158,34 +158,34 @@ export class CopyStore {
   async remove(id: string): Promise<void> {
     const folder = this.#getFolder(id);
     const remove = async (): Promise<void> => {
-      await this.#fileSystem.remove(`${folder}/${id}`).catch(ifMissing(undefined));
+      await this.fileSystem.remove(`${folder}/${id}`).catch(ifMissing(undefined));
       this.#ids.delete(id);
     };
-    await this.#folders.commit(folder, remove).catch(ifMissing(undefined));
+    await this.folders.commit(folder, remove).catch(ifMissing(undefined));
   }
 
   #getFolder(id: string): string {
     const shard = Math.floor(getStageIndex(id) / 1024) % 256;
-    return `${this.#root}/${shard.toString(16).padStart(2, "0")}`;
+    return `${this.root}/${shard.toString(16).padStart(2, "0")}`;
   }
 
   #getIncoming(tag: string): string {
-    return `${this.#root}/incoming/${tag}.tmp`;
+    return `${this.root}/incoming/${tag}.tmp`;
   }
 
   async #commit(temporary: string, id: string, oldFolder?: string): Promise<void> {
     const folder = this.#getFolder(id);
     try {
-      await this.#folders.make(folder);
-      const rename = (): Promise<void> => this.#fileSystem.rename(temporary, `${folder}/${id}`);
+      await this.folders.make(folder);
+      const rename = (): Promise<void> => this.fileSystem.rename(temporary, `${folder}/${id}`);
       let renamed: Promise<void> | undefined;
       const folders = oldFolder === undefined ? [folder] : [folder, oldFolder];
       await Promise.all(
-        folders.map((one) => this.#folders.commit(one, () => (renamed ??= rename()))),
+        folders.map((one) => this.folders.commit(one, () => (renamed ??= rename()))),
       );
     } catch (error) {
-      this.#folders.forget();
-      await this.#fileSystem.remove(temporary).catch(ignore);
+      this.folders.forget();
+      await this.fileSystem.remove(temporary).catch(ignore);
       if (!this.has(id)) await this.remove(id).catch(ignore);
       throw toDiskError(error);
     }
@@ -202,7 +202,7 @@ export class CopyStore {
     // A file of one piece takes one write, so a durable write saves the separate fsync.
     const hasDurableWrites = expected !== undefined && expected.size <= pieceBytes;
     const open = () =>
-      this.#fileSystem.open(path, { mode: "create", durableWrites: hasDurableWrites });
+      this.fileSystem.open(path, { mode: "create", durableWrites: hasDurableWrites });
     const load = this.diskLoad;
     const writer = new BlockWriter({ ...settings, load, claim, open, hasDurableWrites });
     const throwWriteError = (error: unknown): never => {
@@ -210,7 +210,7 @@ export class CopyStore {
       throw toDiskError(error);
     };
     try {
-      await this.#folders.make(folder).catch(throwDiskError);
+      await this.folders.make(folder).catch(throwDiskError);
       if (expected !== undefined) await claim.ensure(measureCopy(expected.size));
       let size = 0;
       for await (const chunk of chunks) {
@@ -228,9 +228,9 @@ export class CopyStore {
       signal?.throwIfAborted();
       return { size, checksum };
     } catch (error) {
-      this.#folders.forget();
+      this.folders.forget();
       await writer.close().catch(ignore);
-      await this.#fileSystem.remove(path).catch(ignore);
+      await this.fileSystem.remove(path).catch(ignore);
       throw error;
     } finally {
       claim.release();

@@ -1,11 +1,21 @@
-import { PendingWork, Semaphore, settlesWithin, sleep } from "@octopii/common";
+import {
+  concatBytes,
+  copyBytes,
+  getErrorCode,
+  PendingWork,
+  Semaphore,
+  settlesWithin,
+  sleep,
+} from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
 import type { NodeParts } from "../../context/node-parts.js";
+import { packVersion } from "../../protocol/envelope.js";
 import {
   type FileContent,
   type FileRecord,
   getStageIndex,
+  maxLoggedBytes,
   toFileInfo,
 } from "../../protocol/file-entry.js";
 import {
@@ -19,11 +29,15 @@ import type { CatalogChange, FileCatalog } from "../../replication/file-catalog.
 import { CoreError, closedNodeError, isCoreError } from "../../types/errors.js";
 import type { Feature } from "../../types/feature.js";
 import type { FileInfo, FilesStatus } from "../../types/files.js";
+import type { LogRoom } from "../space/log-room.js";
 import { CopyCleaner } from "./copy-cleaner.js";
 import { CopyReader } from "./copy-reader.js";
 import { CopySender } from "./copy-sender.js";
 import { CopyStore } from "./copy-store.js";
+import { LoggedFiles } from "./logged-files.js";
 import { type MissingFile, MissingFiles } from "./missing-files.js";
+import { PackStore } from "./pack-store.js";
+import { Packer } from "./packer.js";
 
 /** How long `hold` waits before it responds with its progress. */
 export const holdPollMs = 200;
@@ -60,6 +74,9 @@ const ignore = (): void => undefined;
  */
 export class FileKeeper implements Feature {
   readonly copies: CopyStore;
+  readonly packs: PackStore;
+  readonly packer: Packer;
+  readonly logRoom: LogRoom;
   readonly cleaner: CopyCleaner;
   readonly reader: CopyReader;
   readonly sender: CopySender;
@@ -69,6 +86,7 @@ export class FileKeeper implements Feature {
   readonly closed: AbortSignal;
   readonly #node: NodeParts;
   readonly #catalog: FileCatalog;
+  readonly #logged: LoggedFiles;
   readonly #closer = new AbortController();
   /** The changes of the directory, which must end before it is unlocked. */
   readonly #writes = new PendingWork();
@@ -92,14 +110,18 @@ export class FileKeeper implements Feature {
   #round = 0;
   #lacksSpace = false;
 
-  constructor(node: NodeParts) {
+  constructor(node: NodeParts, logRoom: LogRoom) {
     const { config, dependencies } = node;
     this.#node = node;
     this.#catalog = node.group.stateMachine.files;
     this.closed = this.#closer.signal;
     const { directory, minFreeBytes } = config;
     this.copies = new CopyStore({ directory, minFreeBytes, fileSystem: dependencies.fileSystem });
-    this.cleaner = new CopyCleaner(this.#catalog, this.copies);
+    this.packs = new PackStore(this.copies);
+    this.packer = new Packer(node, this);
+    this.logRoom = logRoom;
+    this.#logged = new LoggedFiles(node, this);
+    this.cleaner = new CopyCleaner(this.#catalog, this.copies, this.packs);
     this.reader = new CopyReader(node, this);
     this.sender = new CopySender(node);
     this.#catalog.subscribe((change) => this.#onChange(change));
@@ -110,6 +132,9 @@ export class FileKeeper implements Feature {
   load(): Promise<void> {
     this.#loading ??= this.track(async () => {
       await this.copies.load();
+      await this.packs.load();
+      for (const path of this.packs.unreadable)
+        this.#node.logger.warn({ path }, "A pack of small files is damaged");
       this.#isLoaded = true;
       await this.#reconcile();
       void this.reader.scrub();
@@ -134,7 +159,67 @@ export class FileKeeper implements Feature {
   close(): Promise<void> {
     this.#closer.abort(closedNodeError());
     for (const { stop } of this.#transfers.values()) stop.abort(closedNodeError());
+    this.packer.close();
     return this.#writes.waitUntilIdle();
+  }
+
+  /** Whether the file has a durable copy or is in a pack. It may be damaged. */
+  hasCopy(id: string): boolean {
+    return this.copies.has(id) || this.packs.has(id);
+  }
+
+  /**
+   * Reads a small file that has no copy of its own from its pack, or else from its log entry. The
+   * caller owns the result.
+   * @returns Undefined if this node has neither.
+   * @throws {CoreError} `FILE_LOST` if the pack is damaged, or `UNAVAILABLE`.
+   */
+  async readSmall(file: FileContent): Promise<Uint8Array | undefined> {
+    const { id } = file;
+    try {
+      const logged = this.packs.has(id) ? undefined : await this.#logged.read(file);
+      if (logged !== undefined) return copyBytes(logged);
+      // The file may have been saved, and the log compacted, during that read.
+      return this.packs.has(id) ? await this.packs.read(file) : undefined;
+    } catch (cause) {
+      // A process without free file descriptors says nothing about the pack.
+      if (!this.packs.has(id) || ["EMFILE", "ENFILE"].includes(getErrorCode(cause) as string))
+        throw new CoreError("OCTOPII_UNAVAILABLE", "It cannot read its disk now.", { cause });
+      this.onDamage(id, cause);
+      throw new CoreError("OCTOPII_CORE_FILE_LOST", "Its copy is damaged.");
+    }
+  }
+
+  /** Call it when a copy has become durable. */
+  onStored(id: string): void {
+    this.#damaged.delete(id);
+    this.#missing.delete(id);
+    this.#catalog.unsaved.delete(id);
+    this.cleaner.review(id);
+  }
+
+  /**
+   * Returns a check for a purge. That returns why the content of a file which was deleted up to
+   * `index` may still be in the folder of the copies, or null.
+   */
+  findDeletedContent(index: Index): () => string | null {
+    const catalog = this.#catalog;
+    let written = [...this.#transfers.keys(), ...this.packer.ids, ...this.#logged.unconfirmed];
+    // The cleaner records when it learns of a deleted copy, which may be later than the deletion.
+    let knownIndex = Math.max(index, catalog.index);
+    return () => {
+      this.cleaner.isUrgent = true;
+      if (written.length > 0 || this.#comparisons > 0) knownIndex = Math.max(index, catalog.index);
+      written = written.filter((id) => {
+        if (this.#logged.unconfirmed.has(id)) return true;
+        return catalog.isGone(id) && (this.#transfers.has(id) || this.packer.peek(id));
+      });
+      if (this.packs.unreadable.size > 0)
+        return 'a damaged pack may contain a deleted file, and stays until this node lacks no file. See "octopii files missing"';
+      if (written.length === 0 && this.#comparisons === 0 && this.cleaner.isClean(knownIndex))
+        return null;
+      return "a deleted file is still on the disk, because it is being read. Retry when that has finished";
+    };
   }
 
   /** Handles `holdMethod`. */
@@ -217,20 +302,35 @@ export class FileKeeper implements Feature {
   }
 
   runRound(): void {
-    if (this.#catalog.index === 0 || this.closed.aborted) return;
+    if (this.closed.aborted || (this.#catalog.index === 0 && this.#loading === null)) return;
     this.#round++;
     if (this.#requiredIndex === null) void this.#catchUp();
     else this.#startWorkers();
     // A low disk blocks the cluster's commands, which is worse than a backup without deleted files.
     if (this.#node.group.alarms.get("diskLow")) this.copies.space.isShort = true;
-    this.track(() => this.cleaner.run(this.closed)).catch((error: unknown) =>
+    this.track(() => this.#cleanUp()).catch((error: unknown) =>
       this.#node.logger.warn({ error }, "Failed to remove a deleted file"),
     );
     this.#updateAlarm();
   }
 
+  async #cleanUp(): Promise<void> {
+    const { raft, stateMachine } = this.#node.group;
+    const { unconfirmed } = this.#logged;
+    for (const id of unconfirmed) {
+      if (stateMachine.rebuilder.isRestoring || this.packer.peek(id) !== undefined) break;
+      if (getStageIndex(id) > raft.status().appliedIndex) break;
+      unconfirmed.delete(id);
+      this.cleaner.review(id, true);
+    }
+    // An unreadable pack may have the last copy of a missing file, which an expert could rescue.
+    if (this.packs.unreadable.size > 0 && this.status()?.isComplete)
+      await this.packs.removeUnreadable();
+    await this.cleaner.run(this.closed);
+  }
+
   #holds(id: string): boolean {
-    return this.copies.has(id) && !this.#damaged.has(id);
+    return this.hasCopy(id) && !this.#damaged.has(id);
   }
 
   #holdsUpTo(index: Index): boolean {
@@ -259,8 +359,12 @@ export class FileKeeper implements Feature {
     if (!this.#isLoaded) return;
     if (change.type === "restored") return void this.#reconcile();
     const { file } = change;
-    if (change.type !== "removed") return this.#require(file);
-    this.#forget(file.id);
+    if (change.type === "removed") return this.#forget(file.id);
+    const bytes = change.type === "published" ? change.bytes : undefined;
+    this.#require(file);
+    // If the packer is full or fails, the background reads the file from the log.
+    if (bytes === undefined || this.hasCopy(file.id) || this.packer.isFull) return;
+    this.packer.add(file, bytes, "later").catch(() => this.logRoom.report());
   }
 
   /** Compares the catalog with the copies. `#onChange` handles the entries that arrive meanwhile. */
@@ -287,14 +391,15 @@ export class FileKeeper implements Feature {
         if (!this.#missing.has(file.id) && !this.#catalog.isGone(file.id)) this.#require(file);
         yield;
       }
-    for (const id of this.copies.ids) {
-      this.cleaner.review(id);
-      yield;
-    }
+    for (const ids of [this.copies.ids, this.packs.ids])
+      for (const id of ids) {
+        this.cleaner.review(id);
+        yield;
+      }
   }
 
   #require(file: FileRecord): void {
-    if (this.#holds(file.id)) return;
+    if (this.#holds(file.id)) return void this.#catalog.unsaved.delete(file.id);
     const dueRound = this.#round + (this.#catalog.isStaged(file.id) ? stagedRounds : 0);
     this.#missing.add({ file, sinceRound: this.#round, dueRound });
   }
@@ -322,6 +427,9 @@ export class FileKeeper implements Feature {
   async #fetch(file: HoldRequest): Promise<void> {
     if (this.#holds(file.id)) return;
     if (this.#catalog.isGone(file.id)) throw createGoneError();
+    const queued = this.packer.peek(file.id);
+    if (queued !== undefined) return this.packer.add(file, queued, "later");
+    if (this.#mayPack(file)) return this.#fetchIntoPack(file);
     await (this.#transfers.get(file.id)?.done ??
       this.#store(file.id, (transfer) => {
         const { signal } = transfer.stop;
@@ -332,14 +440,28 @@ export class FileKeeper implements Feature {
       }));
   }
 
+  /** The repair of a damaged copy is never packed, so that it takes precedence over that copy. */
+  #mayPack({ id, size }: HoldRequest): boolean {
+    if (size > maxLoggedBytes || this.hasCopy(id) || this.#transfers.has(id)) return false;
+    const isPublished = this.#catalog.get(id) !== undefined && !this.#catalog.isStaged(id);
+    return isPublished && this.#node.group.addressBook.version.current >= packVersion;
+  }
+
+  async #fetchIntoPack(file: HoldRequest): Promise<void> {
+    const bytes = concatBytes(await Array.fromAsync(this.reader.read(file)));
+    if (this.hasCopy(file.id) || this.#transfers.has(file.id)) return;
+    await this.packer.add(file, bytes, "now").catch((error: unknown) => {
+      this.logRoom.report();
+      throw error;
+    });
+  }
+
   #store(id: string, write: (transfer: Transfer) => Promise<void>): Promise<void> {
     const transfer: Transfer = { stop: new AbortController(), bytes: 0, done: Promise.resolve() };
     this.#transfers.set(id, transfer);
     transfer.done = this.track(async () => {
       await write(transfer);
-      this.#damaged.delete(id);
-      this.#missing.delete(id);
-      this.cleaner.review(id);
+      this.onStored(id);
     }).finally(() => this.#transfers.delete(id));
     return transfer.done;
   }

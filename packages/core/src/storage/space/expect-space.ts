@@ -19,7 +19,7 @@ export async function getSpace(
   return space?.totalBytes ? space : null;
 }
 
-async function estimateSnapshotBytes({
+export async function estimateSnapshotBytes({
   dependencies,
   group,
   snapshots,

@@ -12,7 +12,7 @@ const maxCheckIntervalMs = 60 * 60 * 1000;
 
 interface PurgeParts extends NodeParts {
   /** If present, a purge also waits for the removal of deleted files. */
-  readonly files?: Pick<FileKeeper, "cleaner" | "load">;
+  readonly files?: Pick<FileKeeper, "findDeletedContent" | "load">;
 }
 
 /**
@@ -52,10 +52,15 @@ async function purgeLog(
   const { config, dependencies, clock, group, wal, walrus, snapshots, backup, retryTimers } = node;
   const { raft } = group;
   const deadline = clock.now() + limits.timeoutMs;
-  const waitUntil = async (isDone: () => Promise<boolean> | boolean, cause: string) => {
+  const waitUntil = async (
+    isDone: () => Promise<boolean> | boolean,
+    cause: string | (() => string),
+  ) => {
     while (!(await isDone())) {
-      if (clock.now() + 2 * pollMs >= deadline)
-        throw new CoreError("OCTOPII_TIMEOUT", `Node ${config.id} kept its log: ${cause}.`);
+      if (clock.now() + 2 * pollMs >= deadline) {
+        const reason = typeof cause === "string" ? cause : cause();
+        throw new CoreError("OCTOPII_TIMEOUT", `Node ${config.id} kept its log: ${reason}.`);
+      }
       await retryTimers.sleep(pollMs, limits.signal);
     }
   };
@@ -81,9 +86,10 @@ async function purgeLog(
     raft.retainLog(index);
   }
   if (group.stateMachine.files.index > 0) await node.files?.load();
+  const findObstacle = node.files?.findDeletedContent(index) ?? (() => null);
   await waitUntil(
-    () => node.files?.cleaner.isClean(index) ?? true,
-    "a deleted file is still on the disk, because it is being read. Retry when that has finished",
+    () => findObstacle() === null,
+    () => `${findObstacle()}`,
   );
   await expectSpaceForSnapshot(node, "purge");
   // `previous` compacts the log up to the snapshot before the new one. `unretained` compacts up to

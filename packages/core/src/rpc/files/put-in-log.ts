@@ -1,0 +1,45 @@
+import { type FileEntry, maxLoggedBytes, type StageEntry } from "../../protocol/file-entry.js";
+import type { RetryState } from "../../protocol/retry.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
+import type { FileParts } from "./collect-majority.js";
+
+/** More than an entry needs beside the content and the name. */
+const maxOverheadBytes = 384;
+
+/**
+ * Puts a small file with a single entry that carries its content.
+ * @param state - Records whether an attempt may have taken effect.
+ * @param commit - Commits an entry, resending it as needed, and returns the catalog's result.
+ * @returns The file's ID, `exists` or `full`. Null if nothing has changed, and the caller must
+ *   stage the file instead.
+ */
+export async function putInLog(
+  { config, group, files }: FileParts,
+  file: Omit<StageEntry, "type"> & { readonly replace: boolean; readonly bytes: Uint8Array },
+  state: RetryState,
+  commit: (entry: FileEntry, state: RetryState) => Promise<string>,
+): Promise<string | null> {
+  const entryBytes = file.size + Buffer.byteLength(JSON.stringify(file.name)) + maxOverheadBytes;
+  if (file.size > maxLoggedBytes || entryBytes > config.maxEntryBytes) return null;
+  if (!files.logRoom.isAvailable) return null;
+  const claim = files.copies.space.claim();
+  try {
+    // The entry and the copy each take the file's size.
+    await claim.ensure(2 * entryBytes);
+    const after = group.raft.status().commitIndex;
+    const result = await commit({ ...file, type: "put", after }, state);
+    if (result !== "stale") return result;
+    if (!state.mayHaveRun) return null;
+    const message =
+      "The put was resent after a failure, and the cluster no longer knows whether an earlier attempt took effect. Check the name with stat().";
+    throw new CoreError("OCTOPII_UNAVAILABLE", message);
+  } catch (error) {
+    // The leader may have a lower `maxEntryBytes`. A staged put needs space on a majority only.
+    const isRefused =
+      isCoreError(error, "OCTOPII_TOO_LARGE") || isCoreError(error, "OCTOPII_NO_SPACE");
+    if (isRefused && !state.mayHaveRun) return null;
+    throw error;
+  } finally {
+    claim.release();
+  }
+}

@@ -1,0 +1,259 @@
+import { hash } from "node:crypto";
+import { crc32 } from "node:zlib";
+import { getErrorCode, ifMissing, readU32, writeU32 } from "@octopii/common";
+import type { File, FileSystem } from "@octopii/interfaces";
+import type { Index } from "@octopii/raft";
+import type { FileContent } from "../../protocol/file-entry.js";
+import type { CopyStore } from "./copy-store.js";
+import type { FolderSyncer } from "./folder-syncer.js";
+
+/** The packs that a start reads, or a removal rewrites, at once. */
+const maxConcurrentPacks = 4;
+/** The packs that a compaction rewrites although most of their members remain. */
+const maxExtraRewrites = 16;
+
+/** A small file and its bytes. */
+export interface PackMember {
+  readonly id: string;
+  readonly bytes: Uint8Array;
+}
+
+/** The IDs and sizes of the members, in their order. */
+type PackList = readonly [ids: string[], sizes: number[]];
+
+interface Pack {
+  readonly path: string;
+  list: PackList;
+  /** The last rewrite. A rewrite moves the members, so a read that overlaps one starts over. */
+  rewrite: Promise<unknown> | undefined;
+}
+
+const ignore = (): void => undefined;
+
+/**
+ * The copies of small files that share a file in `blobs/packs`, and with it an inode and an fsync.
+ *
+ * A pack has `length u32, CRC-32 u32`, its list as JSON, the members' bytes, and then the list, its
+ * length and its CRC again, so that one damaged sector does not lose every member. A member needs
+ * no CRC, because a read checks its SHA-256. A pack is never changed, only replaced.
+ */
+export class PackStore {
+  /** The packs without a readable list. They may contain any file, also a deleted one. */
+  readonly unreadable: Set<string> = new Set();
+  readonly #fileSystem: FileSystem;
+  readonly #folder: string;
+  readonly #folders: FolderSyncer;
+  /** An ID is in several packs if one was unreadable for a while, or came from another node. */
+  readonly #packs = new Map<string, readonly Pack[]>();
+  /** The packs that still contain removed members, oldest first. */
+  readonly #dirty = new Map<Pack, { index: Index; readonly ids: Set<string> }>();
+
+  constructor({ fileSystem, root, folders }: CopyStore) {
+    this.#fileSystem = fileSystem;
+    this.#folder = `${root}/packs`;
+    this.#folders = folders;
+  }
+
+  get ids(): Iterable<string> {
+    return this.#packs.keys();
+  }
+
+  has(id: string): boolean {
+    return this.#packs.has(id);
+  }
+
+  /** Reads the list of each pack. Unless it is read-only, it also removes temporary files. */
+  async load({ isReadOnly }: { readonly isReadOnly?: boolean } = {}): Promise<void> {
+    this.#packs.clear();
+    this.unreadable.clear();
+    const names = await this.#fileSystem.readDirectory(this.#folder).catch(ifMissing([]));
+    await forEachPack(names, async (name) => {
+      const path = `${this.#folder}/${name}`;
+      if (name.endsWith(".tmp") && !isReadOnly) await this.#fileSystem.remove(path);
+      if (!name.endsWith(".pack")) return;
+      const list = await this.#withPack(path, readList).catch((error: unknown) => {
+        if (getErrorCode(error) === "EIO") return null;
+        throw error;
+      });
+      if (list === null) this.unreadable.add(path);
+      else this.#add(path, list);
+    });
+    if (isReadOnly || names.length === 0) return;
+    // A process may have died before it synced a name, which a power loss could still remove.
+    await this.#folders.make(this.#folder);
+    await this.#folders.commit(this.#folder);
+  }
+
+  /** @param name - Unique in the cluster, because a recovery may merge the members' folders. */
+  async write(name: string, members: readonly PackMember[]): Promise<void> {
+    const path = `${this.#folder}/${name}.pack`;
+    try {
+      await this.#folders.make(this.#folder);
+      await this.#folders.commit(this.#folder, () => this.#replace(path, members));
+      this.#add(path, toList(members));
+    } catch (error) {
+      this.#folders.forget();
+      await this.#unlink(path).catch(() => this.unreadable.add(path));
+      throw error;
+    }
+  }
+
+  /** Returns a member in a buffer of its own. Throws if it is missing or damaged. */
+  async read({ id, size, checksum }: FileContent): Promise<Uint8Array> {
+    for (;;) {
+      const [pack] = this.#packs.get(id) ?? [];
+      if (pack === undefined) throw new Error(`No pack has ${id}.`);
+      const { rewrite } = pack;
+      await rewrite;
+      const bytes = Buffer.allocUnsafeSlow(size);
+      const start = listMembers(pack.list).find((member) => member.id === id)?.start ?? 0;
+      const length = await this.#withPack(pack.path, (file) => file.read(bytes, start));
+      if (length === size && hash("sha256", bytes, "hex") === checksum) return bytes;
+      if (pack.rewrite === rewrite) throw new Error(`${id} in ${pack.path} is damaged.`);
+    }
+  }
+
+  /**
+   * Forgets a member. Its content stays on the disk until {@link compact} has rewritten its pack.
+   * @param index - An index at which the catalog lacked it.
+   */
+  remove(id: string, index: Index): void {
+    for (const pack of this.#packs.get(id) ?? []) {
+      const dirty = this.#dirty.getOrInsertComputed(pack, () => ({ index, ids: new Set() }));
+      dirty.index = Math.min(dirty.index, index);
+      dirty.ids.add(id);
+    }
+    this.#packs.delete(id);
+  }
+
+  /** Whether the content of every member that was removed with up to `index` is gone. */
+  isClean(index: Index): boolean {
+    return this.#dirty.values().every((dirty) => dirty.index > index);
+  }
+
+  /**
+   * Rewrites the packs that are at least half removed, and a few of the others. A rewrite for each
+   * removal would make scattered deletes many times as expensive. Neither this method nor
+   * {@link remove} may be called while it runs.
+   * @param isThorough - Rewrites every pack that has a removed member.
+   */
+  async compact(isThorough: boolean, signal: AbortSignal): Promise<void> {
+    let extraCount = 0;
+    const due = [...this.#dirty].filter(
+      ([{ list }, { ids }]) =>
+        isThorough || 2 * ids.size >= list[0].length || extraCount++ < maxExtraRewrites,
+    );
+    const failures: unknown[] = [];
+    await forEachPack(due, async ([pack, dirty]) => {
+      if (signal.aborted) return;
+      const rewrite = this.#folders.commit(this.#folder, () => this.#rewrite(pack, dirty.ids));
+      pack.rewrite = rewrite.then(
+        () => this.#dirty.delete(pack),
+        (error: unknown) => {
+          failures.push(error);
+          // A pack that keeps failing moves to the end, so that it does not delay the others.
+          this.#dirty.delete(pack);
+          this.#dirty.set(pack, dirty);
+        },
+      );
+      await pack.rewrite;
+    });
+    if (failures.length > 0) throw failures[0];
+  }
+
+  async removeUnreadable(): Promise<void> {
+    for (const path of this.unreadable) {
+      await this.#folders.commit(this.#folder, () => this.#unlink(path));
+      this.unreadable.delete(path);
+    }
+  }
+
+  #add(path: string, list: PackList): void {
+    const packs = [{ path, list, rewrite: undefined }];
+    for (const id of list[0]) this.#packs.set(id, this.#packs.get(id)?.concat(packs) ?? packs);
+  }
+
+  async #rewrite(pack: Pack, removed: ReadonlySet<string>): Promise<void> {
+    const kept = listMembers(pack.list).filter(({ id }) => !removed.has(id));
+    const bytes = new Uint8Array(kept.at(-1)?.end ?? 0);
+    if (kept.length === 0) {
+      await this.#unlink(pack.path);
+      pack.list = [[], []];
+      return;
+    }
+    // The members of a missing or short pack become zeros, which their next read finds damaged.
+    await this.#withPack(pack.path, (file) => file.read(bytes, 0)).catch(ifMissing(0));
+    const members = kept.map(({ id, start, end }) => ({ id, bytes: bytes.subarray(start, end) }));
+    await this.#replace(pack.path, members);
+    pack.list = toList(members);
+  }
+
+  async #replace(path: string, members: readonly PackMember[]): Promise<void> {
+    const json = Buffer.from(JSON.stringify(toList(members)));
+    const frame = new Uint8Array(frameBytes);
+    writeU32(frame, 0, json.length);
+    writeU32(frame, 4, crc32(json));
+    const parts = [frame, json, ...members.map(({ bytes }) => bytes), json, frame];
+    const temporary = `${path}.tmp`;
+    try {
+      const file = await this.#fileSystem.open(temporary, { mode: "create", durableWrites: true });
+      await file.write(parts, 0).finally(() => file.close());
+      await this.#fileSystem.rename(temporary, path);
+    } catch (error) {
+      await this.#unlink(temporary).catch(() => this.unreadable.add(temporary));
+      throw error;
+    }
+  }
+
+  async #withPack<Result>(path: string, use: (file: File) => Promise<Result>): Promise<Result> {
+    const file = await this.#fileSystem.open(path, { mode: "read" });
+    return use(file).finally(() => file.close().catch(ignore));
+  }
+
+  #unlink(path: string): Promise<void> {
+    return this.#fileSystem.remove(path).catch(ifMissing(undefined));
+  }
+}
+
+const frameBytes = 8;
+
+const toList = (members: readonly PackMember[]): PackList => [
+  members.map(({ id }) => id),
+  members.map(({ bytes }) => bytes.length),
+];
+
+function listMembers(list: PackList): { id: string; start: number; end: number }[] {
+  const [ids, sizes] = list;
+  let end = frameBytes + JSON.stringify(list).length;
+  return ids.map((id, at) => {
+    const start = end;
+    end += sizes[at] as number;
+    return { id, start, end };
+  });
+}
+
+/** Returns the first intact one of a pack's two lists, or null. */
+async function readList(pack: File): Promise<PackList | null> {
+  const size = await pack.size();
+  const frame = new Uint8Array(frameBytes);
+  for (const isFirst of [true, false]) {
+    await pack.read(frame, isFirst ? 0 : Math.max(0, size - frameBytes));
+    const length = readU32(frame, 0);
+    if (length === 0 || frameBytes + length > size) continue;
+    const json = Buffer.alloc(length);
+    await pack.read(json, isFirst ? frameBytes : size - frameBytes - length);
+    if (crc32(json) === readU32(frame, 4)) return JSON.parse(json.toString()) as PackList;
+  }
+  return null;
+}
+
+/** Rejects with the first failure, but only when no call is running. */
+async function forEachPack<Item>(items: Iterable<Item>, run: (item: Item) => Promise<void>) {
+  const queue = Iterator.from(items);
+  const work = async (): Promise<void> => {
+    for (const item of queue) await run(item);
+  };
+  const workers = Array.from({ length: maxConcurrentPacks }, work);
+  await Promise.allSettled(workers);
+  await Promise.all(workers);
+}

@@ -1,0 +1,261 @@
+import type { ClusterSettings } from "@octopii/test-helpers/simulated-cluster";
+import { expect, it, vi } from "vitest";
+import { type Files, inspectNode, keyValueStore, recoverCluster } from "../../src/index.js";
+import { createContent, mib, readAll, startFiles } from "./support.js";
+
+const ids = [1, 2, 3];
+const count = (length: number): number[] => Array.from({ length }, (_, at) => at);
+const numbers = count(40);
+const getContent = (at: number): Buffer => createContent(1_000 + at, at);
+const putAll = (files: Files, some: number[]) =>
+  Promise.all(some.map((at) => files.put(`${at}`, getContent(at))));
+
+async function setUp(settings?: ClusterSettings, createMachine = keyValueStore) {
+  const cluster = await startFiles(settings, createMachine);
+  const { run, world, node, leader, getProcess, listCopies, connect } = cluster;
+  // The members agree on the cluster's version, and measure their disks.
+  await world.runFor(1_500);
+  return {
+    ...cluster,
+    listPacks: (id: number) => listCopies(id).filter((path) => path.endsWith(".pack")),
+    async expectFiles(id: number, some: number[]): Promise<void> {
+      const reads = some.map((at) => readAll(node(id).files, `${at}`, { consistency: "stale" }));
+      expect(await run(Promise.all(reads))).toEqual(some.map(getContent));
+    },
+    /** Returns the files whose content is anywhere below a folder. */
+    findOnDisk: (id: number, folder: string): number[] => {
+      const files = [...getProcess(id).disk.durableImage()]
+        .filter(([path]) => path.startsWith(folder))
+        .map(([, bytes]) => Buffer.from(bytes ?? []));
+      return numbers.filter((at) => files.some((file) => file.includes(getContent(at))));
+    },
+    /** Makes a node fail to create copies and packs, until the result is called. */
+    breakCopies(id: number): () => void {
+      const { fileSystem } = getProcess(id);
+      const open = fileSystem.open.bind(fileSystem);
+      const error = Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
+      const spy = vi.spyOn(fileSystem, "open");
+      spy.mockImplementation((path, options) =>
+        path.includes("/blobs/") && options.mode === "create"
+          ? Promise.reject(error)
+          : open(path, options),
+      );
+      return () => spy.mockRestore();
+    },
+    async measure(id: number): Promise<number> {
+      const space = await run(Promise.resolve(getProcess(id).fileSystem.getSpace?.("/data")));
+      return (space?.totalBytes ?? 0) - (space?.freeBytes ?? 0);
+    },
+    purge: (id: number) => run(connect("admin", id).purgeLogAt(`n${id}:7000`)),
+    /** Returns the number of entries that a put logs. */
+    async countEntries(...call: Parameters<Files["put"]>): Promise<number> {
+      const before = leader().status().commitIndex;
+      await run(leader().files.put(...call));
+      return leader().status().commitIndex - before;
+    },
+  };
+}
+
+async function startWithPacks(settings?: ClusterSettings) {
+  const cluster = await setUp(settings);
+  await cluster.run(cluster.leader().files.put("0", getContent(0)));
+  await cluster.settle();
+  await cluster.run(putAll(cluster.leader().files, numbers.slice(1)));
+  await cluster.settle();
+  return cluster;
+}
+
+it("logs one entry for a small file, and packs the copies of a burst", async () => {
+  const { countEntries, countCopies, listPacks, expectFiles } = await startWithPacks();
+  expect([countCopies(), listPacks(1).length]).toEqual([[2, 2, 2], 1]);
+  for (const id of ids) await expectFiles(id, numbers);
+  expect(await countEntries("empty", new Uint8Array(0))).toBe(1);
+  expect(await countEntries("largest", createContent(32 * 1024))).toBe(1);
+  expect(await countEntries("larger", createContent(32 * 1024 + 1))).toBe(2);
+});
+
+it.each([
+  ["below cluster version 3", { dependencies: { maxClusterVersion: 2 } }],
+  ["if they exceed maxEntryBytes", { options: { maxEntryBytes: 1_024 } }],
+])("stages small files %s", async (_when, settings) => {
+  const { countEntries, listPacks } = await startWithPacks(settings as ClusterSettings);
+  expect(await countEntries("f", getContent(0))).toBe(2);
+  expect(ids.flatMap(listPacks)).toEqual([]);
+});
+
+it("stages a small file while a member lacks twice minFreeBytes", async () => {
+  const cluster = await setUp({ options: { minFreeBytes: mib } });
+  const { world, follower, getProcess, countEntries } = cluster;
+  const { disk } = getProcess(follower().id);
+  disk.configure({ capacityBytes: 2_000_000 });
+  await world.runFor(5_000);
+  expect(await countEntries("a", getContent(0))).toBe(2);
+  disk.configure({ capacityBytes: 100 * mib });
+  await world.runFor(10_000);
+  expect(await countEntries("b", getContent(0))).toBe(1);
+});
+
+it("reports the durable copies of a small file to onProgress", async () => {
+  const { run, leader } = await setUp();
+  const durable = new Set<number>();
+  const onProgress = (one: { member: number; isDurable: boolean }) =>
+    one.isDurable && durable.add(one.member);
+  await run(leader().files.put("f", getContent(0), { onProgress }));
+  expect(durable.size).toBeGreaterThanOrEqual(2);
+});
+
+it("does not apply a resent put over a later one", async () => {
+  const { run, leader, follower, world } = await setUp();
+  const [first, second] = [leader(), follower()];
+  // The entry reaches the leader, but the response is lost.
+  world.network.cut(`n${first.id}`, `n${second.id}`);
+  const resent = second.files.put("f", getContent(1), { replace: true, timeoutMs: 30_000 });
+  await world.runFor(3_000);
+  expect(await run(readAll(first.files, "f"))).toEqual(getContent(1));
+  await run(first.files.put("f", getContent(2), { replace: true }));
+  world.network.heal();
+  await run(resent);
+  expect(await run(readAll(second.files, "f"))).toEqual(getContent(2));
+});
+
+it("serves files from the log through a power cut, and snapshots only with copies", async () => {
+  const cluster = await setUp();
+  const { run, node, leader, crash, start, elect, settle, breakCopies, expectFiles } = cluster;
+  ids.map(breakCopies);
+  await run(putAll(leader().files, numbers));
+  await cluster.world.runFor(200);
+  expect(cluster.countCopies()).toEqual([0, 0, 0]);
+  for (const id of ids) await expectFiles(id, numbers);
+  await expect(run(node(1).snapshot())).rejects.toThrow("no space left");
+  crash(...ids);
+  await start();
+  await elect();
+  await settle();
+  for (const id of ids) {
+    await cluster.purge(id);
+    expect(cluster.findOnDisk(id, "/data/log")).toEqual([]);
+    await expectFiles(id, numbers);
+  }
+});
+
+it("takes a snapshot without its own copies if the other voters have theirs", async () => {
+  const { run, leader, follower, world, breakCopies, settle, expectFiles } = await setUp();
+  const full = follower();
+  const repair = breakCopies(full.id);
+  await run(putAll(leader().files, numbers));
+  await world.runFor(2_000);
+  await run(full.snapshot());
+  repair();
+  await settle();
+  await expectFiles(full.id, numbers);
+});
+
+it("lets a snapshot save copies in the space that files leave free", async () => {
+  const cluster = await setUp({ size: 1, options: { minFreeBytes: mib } });
+  const { run, node, getProcess, breakCopies, findOnDisk } = cluster;
+  const repair = breakCopies(1);
+  await run(putAll(node(1).files, numbers));
+  getProcess(1).disk.configure({ capacityBytes: (await cluster.measure(1)) + 1.5 * mib });
+  await cluster.world.runFor(500);
+  repair();
+  await cluster.world.runFor(3_000);
+  expect(findOnDisk(1, "/data/blobs")).toEqual([]);
+  await run(node(1).snapshot());
+  expect(findOnDisk(1, "/data/blobs")).toEqual(numbers);
+});
+
+it("saves the files of entries that a leader's snapshot replaces before they apply", async () => {
+  const cluster = await setUp();
+  const { run, world, leader, follower, node, findOnDisk } = cluster;
+  const [first, behind] = [leader(), follower()];
+  // The follower receives the entry, but never learns that it has committed.
+  world.network.configureLink(`n${first.id}`, `n${behind.id}`, { minDelayMs: 20 });
+  const put = first.files.put("0", getContent(0));
+  await world.runUntil(() => behind.status().lastIndex > behind.status().commitIndex);
+  world.network.isolate(`n${behind.id}`);
+  await run(put);
+  await world.runFor(3_000);
+  await run(first.files.put("1", getContent(1)));
+  await cluster.purge(first.id);
+  expect([findOnDisk(behind.id, "/data/log"), behind.status().files]).toEqual([[0], undefined]);
+  world.network.heal();
+  await world.runUntil(() => node(behind.id).status().snapshotIndex > 0);
+  expect(findOnDisk(behind.id, "/data/blobs")).toContain(0);
+});
+
+it("counts the files in its log as present in a forced recovery", async () => {
+  const cluster = await setUp();
+  const { run, leader, crash, getOptions, getProcess, breakCopies } = cluster;
+  const { id, files } = leader();
+  breakCopies(id);
+  await run(putAll(files, numbers));
+  crash(...ids);
+  for (const call of [inspectNode, recoverCluster]) {
+    expect(
+      (await run(call(getOptions(id), getProcess(id).restart()))).missingFiles,
+    ).toBeUndefined();
+    crash(id);
+  }
+  await cluster.start(id);
+  await cluster.elect();
+  await cluster.settle();
+  await cluster.expectFiles(id, numbers);
+});
+
+it("purges deleted files from packs, the log and a damaged pack, and keeps the rest", async () => {
+  const cluster = await startWithPacks();
+  const { run, leader, getProcess, listPacks, findOnDisk } = cluster;
+  const [{ disk }, [path = ""]] = [getProcess(2), listPacks(2)];
+  cluster.crash(2);
+  for (const offset of [10, (disk.readDurable(path)?.length ?? 0) - 10])
+    disk.flipByte(path, offset);
+  await cluster.start(2);
+  await cluster.elect();
+  const { 0: even = [], 1: odd = [] } = Object.groupBy(numbers, (at) => at % 2);
+  await run(Promise.all(even.map((at) => leader().files.delete(`${at}`))));
+  for (const id of ids) {
+    await cluster.purge(id);
+    expect(findOnDisk(id, "/data")).toEqual(odd);
+  }
+  cluster.crash(...ids);
+  await cluster.start();
+  await cluster.elect();
+  await cluster.settle();
+  for (const id of ids) await cluster.expectFiles(id, odd);
+});
+
+it("reads a pack whose first list is damaged without another member", async () => {
+  const cluster = await startWithPacks({ size: 1 });
+  await cluster.purge(1);
+  cluster.crash(1);
+  cluster.getProcess(1).disk.flipByte(cluster.listPacks(1)[0] as string, 10);
+  await cluster.start();
+  await cluster.elect();
+  await cluster.expectFiles(1, numbers);
+});
+
+it("scrubs and repairs a member of a pack, and erases both of its copies", async () => {
+  const cluster = await startWithPacks();
+  const { run, world, leader, getProcess, listPacks, findOnDisk, countCopies } = cluster;
+  getProcess(2).disk.flipByte(listPacks(2)[0] as string, 20_000);
+  expect(findOnDisk(2, "/data/blobs")).toHaveLength(numbers.length - 1);
+  await world.runFor(65_000);
+  expect(findOnDisk(2, "/data/blobs")).toEqual(numbers);
+  await run(Promise.all(numbers.map((at) => leader().files.delete(`${at}`))));
+  await world.runFor(3_000);
+  expect(countCopies()).toEqual([0, 0, 0]);
+});
+
+it("returns the space of deleted files, also in the log", async () => {
+  const { run, world, node, measure } = await setUp({ size: 1 });
+  const { files } = node(1);
+  const before = await measure(1);
+  const names = count(200).map(String);
+  await run(Promise.all(names.map((name) => files.put(name, createContent(30_000)))));
+  await world.runFor(2_000);
+  expect((await measure(1)) - before).toBeGreaterThan(10_000_000);
+  await run(Promise.all(names.map((name) => files.delete(name))));
+  await world.runFor(6_000);
+  // The log allocates its file ahead.
+  expect((await measure(1)) - before).toBeLessThan(1.1 * mib);
+});
