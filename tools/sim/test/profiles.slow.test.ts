@@ -123,6 +123,8 @@ it.each([
       "files: get on a client",
       "files: delete on a follower",
       "files: bit flipped",
+      "files: bit flipped in a pack",
+      "files: all deleted and purged",
       "files: majority checked",
       "files: read after a restore",
     ],

@@ -22,6 +22,7 @@ import type {
   SeededRandom,
   SimulatedProcess,
 } from "../../../packages/testkit/testing/src/index.js";
+import { type Copy, CopyLister, labelBytes } from "./list-copies.js";
 import { connectClient, type RemoteClient } from "./typed/connect-client.js";
 import type { Service } from "./with-backup.js";
 
@@ -31,11 +32,10 @@ const maxCalls = 150;
 const pollMs = 20;
 /** Long enough for the leader to drop the staged file of a node that never returns. */
 const maxWaitMs = 45_000;
-/** A content starts with its number in this many bytes. */
-const labelBytes = 8;
-const blobs = "/data/blobs";
-/** Small files travel inside a call, and large ones have several blocks. */
-const sizes = [100, 100, 100, 3_000, 3_000, 60_000, 60_000, 2 ** 20 + 100];
+/** Enough small files for a pack. */
+const burstSize = 6;
+/** Small files travel in the log, the next ones inside a call, and large ones have several blocks. */
+const sizes = [100, 100, 3_000, 3_000, 40_000, 60_000, 60_000, 2 ** 20 + 100];
 
 /** A name ends with the size of its contents. */
 const getSize = (name: string): number => Number(name.split("/").at(-1));
@@ -68,13 +68,14 @@ class FilesTask implements SideTask {
   readonly #kept = new Map<string, { label: string; index: number }>();
   readonly #names = new Set<string>();
   readonly #pending = new Set<{ readonly process: SimulatedProcess }>();
-  /** The label of the copy at each path. Paths are never reused. */
-  readonly #labels = new Map<string, string>();
+  readonly #copies = new CopyLister();
   readonly #flipped = new Set<string>();
   #run!: RunContext;
   #history!: HistoryRecorder<StoreInput, StoreOutput>;
   #remote!: RemoteClient;
   #calls = 0;
+  /** The commit index before the final deletion of all files. */
+  #lastFullIndex = Infinity;
   #isFaultPhase = true;
   #isFinished = false;
 
@@ -91,7 +92,9 @@ class FilesTask implements SideTask {
       if (!this.#isFaultPhase || this.#calls >= maxCalls) return;
       this.scheduler.setTimer(this.#random.exponential(meanPauseMs), step);
       if (this.#random.chance(1, 10)) this.#flipBit();
-      if (this.#countPending() < maxPending && run.fleet.leader() !== null) this.#startCall();
+      if (this.#countPending() >= maxPending || run.fleet.leader() === null) return;
+      if (!this.#random.chance(1, 15)) return this.#startCall(this.#drawInput());
+      for (let left = burstSize; left > 0; left--) this.#startCall(this.#drawInput(true));
     };
     const poll = (): void => {
       if (this.#isFinished) return;
@@ -125,19 +128,50 @@ class FilesTask implements SideTask {
     if (result.verdict === "violation") violate("files: linearizability", result.explanation);
     if (result.verdict === "unknown") violate("undecided", "the history of the files is too long");
     const isClean = (member: SimulatedMember): boolean =>
-      this.#listCopies(member)
-        .map(({ label }) => label)
-        .sort()
-        .join() === labels.sort().join();
+      this.#listLabels(member).sort().join() === labels.sort().join();
     await this.#waitFor("copies are left behind or missing", () => members.every(isClean));
     this.#isFinished = true;
+    if (this.#random.chance(1, 2)) await this.#deleteAll(members);
+  }
+
+  /** Checks that the copies go by themselves, and that a purge leaves no content on a disk. */
+  async #deleteAll(members: readonly SimulatedMember[]): Promise<void> {
+    const { oracle, mark, violate } = this.#run;
+    this.#lastFullIndex = oracle.committedIndex;
+    const repeat = async (call: () => Promise<unknown>): Promise<void> => {
+      for (let attempts = 1; ; attempts++) {
+        const error = await call().then(
+          () => null,
+          (cause: unknown) => cause,
+        );
+        if (error === null) return;
+        if (attempts === 20) throw error;
+        await sleep(this.scheduler, 10 * pollMs);
+      }
+    };
+    const { files } = this.#random.pick(members).node as Node;
+    await Promise.all([...this.#names].map((name) => repeat(() => files.delete(name))));
+    const isEmpty = (member: SimulatedMember): boolean => this.#copies.list(member).length === 0;
+    await this.#waitFor("deleted files keep their space", () => members.every(isEmpty));
+    const { client } = connectClient(this.#run, "files-admin", "admin");
+    const member = this.#random.pick(members);
+    await repeat(() => client.purgeLogAt(member.address));
+    await client.close();
+    for (const [path, bytes] of member.process.disk.durableImage()) {
+      if (!/^\/data\/(blobs|log|snapshots)\/[^/]*(\/[^/]*\.pack)?$/.test(path)) continue;
+      const stored = Buffer.from(bytes ?? []);
+      for (const [label, content] of this.#contents)
+        if (stored.includes(content.subarray(0, 32)))
+          violate("files: purge", `${path} of node ${member.id} still has content ${label}`);
+    }
+    mark("files: all deleted and purged");
   }
 
   async checkRestored({ files }: Node, index: number): Promise<void> {
     const { plan, mark, violate } = this.#run;
     const names = (await files.list()).map(({ name }) => name);
     for (const [name, kept] of this.#kept)
-      if (kept.index <= index && !names.includes(name))
+      if (kept.index <= index && index <= this.#lastFullIndex && !names.includes(name))
         violate("files: restore", `the restore to entry ${index} lacks ${name}`);
     // Members keep a deleted file for the backup, but do not copy it to a new disk.
     const hasSameDisks =
@@ -167,13 +201,12 @@ class FilesTask implements SideTask {
     return [...this.#pending].filter(({ process }) => process.state !== "dead").length;
   }
 
-  #startCall(): void {
+  #startCall(input: StoreInput): void {
     const random = this.#random;
     const member = random.pick(this.#run.fleet.members);
     const isRemote = !member.isStarted || random.chance(1, 4);
     const { files } = isRemote ? this.#remote.client : (member.node as Node);
     const role = isRemote ? "client" : member.node?.isLeader ? "leader" : "follower";
-    const input = this.#drawInput();
     this.#names.add(input.key);
     void this.#call(files, isRemote ? this.#remote.process : member.process, input).then(
       (output) => {
@@ -189,15 +222,16 @@ class FilesTask implements SideTask {
   }
 
   /** A put without `replace` is a compare-and-set of an absent name. */
-  #drawInput(): StoreInput {
+  #drawInput(isBurst = false): StoreInput {
     const random = this.#random;
     this.#calls++;
-    const draw = random.below(10);
+    const draw = isBurst ? 2 : random.below(10);
+    const keptSizes = sizes.slice(0, this.#calls < 10 ? undefined : -1);
     if (draw < 2 && this.#kept.size > 0)
       return { kind: "get", key: random.pick([...this.#kept.keys()]) };
     const key =
       draw < 4
-        ? `kept${this.#calls}/${random.pick(this.#calls < 10 ? sizes : sizes.slice(0, -1))}`
+        ? `kept${this.#calls}/${random.pick(isBurst ? [100, 3_000] : keptSizes)}`
         : `shared/${random.pick([100, 60_000])}`;
     if (draw >= 7) return { kind: draw === 9 ? "delete" : "get", key };
     const value = String(this.#calls).padStart(labelBytes, "0");
@@ -274,20 +308,9 @@ class FilesTask implements SideTask {
     throw new Error(`bytes ${start} to ${end} of ${name} are not those of any put`);
   }
 
-  /** Lists everything below the folder of the copies. A temporary file has an empty label. */
-  #listCopies({ process: { disk } }: SimulatedMember): { path: string; label: string }[] {
-    const list = (path: string): string[] =>
-      disk.listDirectory(path).map((name) => `${path}/${name}`);
-    return list(blobs)
-      .flatMap(list)
-      .map((path) => {
-        if (/\/\d+-\w+$/.test(path) && !this.#labels.has(path))
-          this.#labels.set(
-            path,
-            Buffer.from(disk.readCached(path) ?? []).toString("latin1", 0, labelBytes),
-          );
-        return { path, label: this.#labels.get(path) ?? "" };
-      });
+  #listLabels(member: SimulatedMember): string[] {
+    // A damaged member of a pack stays beside its repair.
+    return [...new Set(this.#copies.list(member).map(({ label }) => label))];
   }
 
   /** Returns the voters if `octopii status` would pass, apart from alarms about other things. */
@@ -314,7 +337,7 @@ class FilesTask implements SideTask {
   #listHolders(members: readonly SimulatedMember[]): Map<string, SimulatedMember[]> {
     const holders = new Map<string, SimulatedMember[]>();
     for (const member of members)
-      for (const { label } of this.#listCopies(member))
+      for (const label of this.#listLabels(member))
         holders.set(label, [...(holders.get(label) ?? []), member]);
     return holders;
   }
@@ -323,8 +346,14 @@ class FilesTask implements SideTask {
     const voters = this.#kept.size > 0 ? this.#findHealthyVoters() : null;
     if (voters === null) return;
     const holders = this.#listHolders(voters);
-    for (const [name, { label }] of this.#kept) {
-      const ids = (holders.get(label) ?? []).map(({ id }) => id);
+    for (const [name, { label, index }] of this.#kept) {
+      const copies = holders.get(label) ?? [];
+      if (2 * copies.length > voters.length) continue;
+      // An entry counts as a copy only until a snapshot allows its removal.
+      const hasEntry = ({ node, process }: SimulatedMember): boolean =>
+        (node as Node).status().snapshotIndex < index &&
+        process.disk.containsDurable("/data/log", this.#contents.get(label) as Buffer);
+      const ids = voters.filter((one) => copies.includes(one) || hasEntry(one)).map(({ id }) => id);
       if (2 * ids.length <= voters.length)
         this.#run.violate(
           "files: majority",
@@ -342,16 +371,24 @@ class FilesTask implements SideTask {
     const member = this.#random.pick(voters);
     const holders = this.#listHolders(voters);
     const kept = [...this.#kept.values()].map(({ label }) => label);
-    const copy = this.#listCopies(member).find(
-      ({ label }) =>
-        kept.includes(label) &&
-        !this.#flipped.has(label) &&
-        holders.get(label)?.length === plan.nodes,
-    );
-    if (copy === undefined) return;
-    this.#flipped.add(copy.label);
-    const size = this.#contents.get(copy.label)?.length ?? 0;
-    member.process.disk.flipByte(copy.path, this.#random.between(labelBytes, size - 1), 1);
-    mark("files: bit flipped");
+    const isSpare = ({ label }: Copy): boolean =>
+      kept.includes(label) &&
+      !this.#flipped.has(label) &&
+      holders.get(label)?.length === plan.nodes;
+    const copies = this.#copies.list(member);
+    const spare = copies.filter(isSpare);
+    if (spare.length === 0) return;
+    const { path, label, offset } = this.#random.pick(spare);
+    const { disk } = member.process;
+    const members = copies.filter((copy) => copy.path === path);
+    if (offset > 0 && members.every(isSpare) && this.#random.chance(1, 2)) {
+      for (const copy of members) this.#flipped.add(copy.label);
+      for (const at of [10, (disk.readCached(path)?.length ?? 0) - 10]) disk.flipByte(path, at, 1);
+      return mark("files: lists of a pack damaged");
+    }
+    this.#flipped.add(label);
+    const size = this.#contents.get(label)?.length ?? 0;
+    disk.flipByte(path, offset + this.#random.between(labelBytes, size - 1), 1);
+    mark(offset > 0 ? "files: bit flipped in a pack" : "files: bit flipped");
   }
 }
