@@ -96,6 +96,7 @@ jobs:
           - kubernetes
           - migrations
           - slow-links
+          - million-files
           - resends
     steps:
       - uses: actions/checkout@v6
