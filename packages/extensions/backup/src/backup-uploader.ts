@@ -25,6 +25,7 @@ import { openDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
 import { findCopiedSnapshots, pruneBackup } from "./prune-backup.js";
 import { isRestorable } from "./read-outline.js";
+import { maxRetryDelayMs } from "./request-gate.js";
 import type { SnapshotTaker } from "./snapshot-taker.js";
 import type { BackupDestination } from "./types.js";
 import { readObjectEntries, type SnapshotParts, uploadParts } from "./upload-parts.js";
@@ -38,7 +39,6 @@ import {
 } from "./upload-rules.js";
 
 const stepMs = 100;
-const maxRetryDelayMs = 5_000;
 /** How often the destination is checked for lost objects, and pruned. */
 const maxPruneIntervalMs = 600_000;
 /** A check of the files lists all of their objects, so it runs less often if there are many. */

@@ -4,6 +4,7 @@ import type { StorageDependencies } from "@octopii/core/internal";
 import { listHistories } from "./backup-objects.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import { checkSource } from "./options.js";
+import { deleteObjects } from "./run-concurrently.js";
 import type { BackupDestination, BackupSource } from "./types.js";
 
 /**
@@ -33,10 +34,12 @@ export async function deleteBackupHistory(
 }
 
 async function deleteHistory(destination: BackupDestination, history: number): Promise<void> {
+  async function* listFolder(folder: string): AsyncGenerator<string, void, void> {
+    for await (const name of destination.list(folder)) yield `${folder}/${name}`;
+  }
   // The snapshots go first, so that a partly deleted history has no moment to restore.
   for (const kind of ["snapshots", "parts", "log", "files", "pruned"])
-    for await (const name of destination.list(`${history}/${kind}`))
-      await destination.delete(`${history}/${kind}/${name}`);
+    await deleteObjects(destination, listFolder(`${history}/${kind}`));
   const field = `.${String(history).padStart(16, "0")}.`;
   for await (const name of destination.list("histories")) {
     // A record's name starts with a sequence number of 16 digits, followed by the history's ID.

@@ -5,7 +5,7 @@ import { countParts, filePartBytes, findIncomplete, getFileName } from "./file-o
 import { DestinationError } from "./limit-operations.js";
 
 const maxPartsAhead = 32;
-const maxBytesAhead = 2 * filePartBytes;
+const maxBytesAhead = 7 * filePartBytes;
 
 /** The destination lacks files, or they are damaged. */
 export class MissingFilesError extends Error {
@@ -23,20 +23,31 @@ export class MissingFilesError extends Error {
 }
 
 /**
- * Returns what follows the snapshot in a backup file.
- * @param lost - Receives the names of the files that are recorded as lost.
- * @throws {MissingFilesError} here or from the iterator.
+ * Checks in a listing that each file has all of its objects, unless it is recorded as lost.
+ * @returns The lost files.
+ * @throws {MissingFilesError}
  */
-export async function downloadFiles(
+export async function expectFiles(
   objects: StoredObjects,
   files: readonly FileRecord[],
-  lost: string[],
-  onProgress?: (done: number, total: number) => void,
-): Promise<AsyncIterable<Uint8Array>> {
+): Promise<FileRecord[]> {
   const incomplete = await findIncomplete(objects, files);
   const missing = incomplete.filter(({ isLost }) => !isLost).map(({ file }) => file);
   if (missing.length > 0) throw new MissingFilesError(missing);
-  const skipped = new Set(incomplete.map(({ file }) => file));
+  return incomplete.map(({ file }) => file);
+}
+
+/**
+ * Returns what follows the snapshot in a backup file. The iterator throws a
+ * {@link MissingFilesError}.
+ * @param skipped - The files that are recorded as lost.
+ */
+export function downloadFiles(
+  objects: StoredObjects,
+  files: readonly FileRecord[],
+  skipped: ReadonlySet<FileRecord>,
+  onProgress?: (done: number, total: number) => void,
+): AsyncIterable<Uint8Array> {
   const stored = files.filter((file) => !skipped.has(file));
   const total = stored.reduce((sum, file) => sum + countParts(file), 0);
   const downloads = downloadParts(objects, stored);
@@ -58,7 +69,7 @@ export async function downloadFiles(
       throw new MissingFilesError([file], getErrorMessage(error));
     }
   }
-  return encodeFiles(files, read, lost);
+  return encodeFiles(files, read, []);
 }
 
 /** Yields the download of each part, once the next few have started too. */

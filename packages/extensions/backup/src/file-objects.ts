@@ -2,12 +2,13 @@ import { crc32 } from "node:zlib";
 import { readU32, readU64, writeU32, writeU64 } from "@octopii/common";
 import { type FileContent, getStageIndex } from "@octopii/core/internal";
 import type { PrunedBase, StoredObjects } from "./backup-objects.js";
+import { deleteObjects } from "./run-concurrently.js";
 
 // The objects that hold a history's replicated files. An ID is the index of the entry that staged
 // the file, and a random tag, so it reveals neither a name nor a checksum.
 //
 //   HISTORY/files/ID.NUMBER
-//     A file, cut into parts, which are stored in order.
+//     A file, cut into parts. They are stored in any order, each only once it is known to be right.
 //   HISTORY/files/ID.lost
 //     Empty. No member had the file. It does not count if all parts exist.
 //   HISTORY/parts/INDEX.TAG.files
@@ -28,21 +29,38 @@ export const isFileList = (name: string): boolean => name.endsWith(".files");
 const getListName = (objects: StoredObjects, snapshot: PrunedBase): string =>
   objects.getPartName(snapshot, 0).replace(/\d+$/, "files");
 
-/** Returns the files that lack a part, and whether each is recorded as lost. */
+/** Does not match a temporary file, whose part may not be whole. */
+const namePattern = /^(.+)\.(\d{5}|lost)$/;
+
+/** Returns the files that lack a part, how many each has, and whether it is recorded as lost. */
 export async function findIncomplete<Item extends FileContent>(
   { destination, history }: StoredObjects,
   files: readonly Item[],
-): Promise<{ file: Item; isLost: boolean }[]> {
+): Promise<{ file: Item; isLost: boolean; parts: number }[]> {
   if (files.length === 0) return [];
   const found = new Map(files.map((file) => [file.id, { file, isLost: false, parts: 0 }]));
   for await (const name of destination.list(`${history}/files`)) {
-    const [, id = "", part] = /^(.+)\.(\d{5}|lost)$/.exec(name) ?? [];
+    const [, id = "", part] = namePattern.exec(name) ?? [];
     const one = found.get(id);
     if (one === undefined) continue;
     if (part === "lost") one.isLost = true;
-    else if (Number(part) === one.parts) one.parts++;
+    else if (Number(part) < countParts(one.file)) one.parts++;
   }
   return [...found.values()].filter(({ file, parts }) => parts < countParts(file));
+}
+
+/** Returns the numbers of a file's stored parts. */
+export async function listParts(
+  { destination, history }: StoredObjects,
+  { id }: FileContent,
+): Promise<Set<number>> {
+  const numbers = new Set<number>();
+  for await (const name of destination.list(`${history}/files`, id)) {
+    if (!name.startsWith(id)) break;
+    const [, owner, part] = namePattern.exec(name) ?? [];
+    if (owner === id && part !== "lost") numbers.add(Number(part));
+  }
+  return numbers;
 }
 
 export function putFileList(
@@ -71,9 +89,11 @@ export async function pruneFiles(objects: StoredObjects, base: PrunedBase): Prom
   if (readU32(list, list.length - 4) !== crc32(list.subarray(0, -4), crc32(listName))) return;
   const kept = new Set<number>();
   for (let at = 1; at < list.length - 4; at += 8) kept.add(readU64(list, at));
-  for await (const name of destination.list(`${history}/files`)) {
-    const index = Number(/^(\d+)-/.exec(name)?.[1]);
-    if (index <= base.index && !kept.has(index))
-      await destination.delete(`${history}/files/${name}`);
+  async function* listExpired(): AsyncGenerator<string, void, void> {
+    for await (const name of destination.list(`${history}/files`)) {
+      const index = Number(/^(\d+)-/.exec(name)?.[1]);
+      if (index <= base.index && !kept.has(index)) yield `${history}/files/${name}`;
+    }
   }
+  await deleteObjects(destination, listExpired());
 }

@@ -1,13 +1,35 @@
-import { getErrorCode, getErrorMessage, Semaphore, sleep } from "@octopii/common";
-import { type BackedUpNode, type FileContent, splitFile } from "@octopii/core/internal";
+import { crc32 } from "node:zlib";
+import {
+  ChunkReader,
+  getBackoffMs,
+  getErrorCode,
+  getErrorMessage,
+  Semaphore,
+  sleep,
+} from "@octopii/common";
+import {
+  type BackedUpNode,
+  type FileContent,
+  getStageIndex,
+  splitFile,
+} from "@octopii/core/internal";
 import type { StoredObjects } from "./backup-objects.js";
-import { filePartBytes, findIncomplete, getFileName } from "./file-objects.js";
+import {
+  countParts,
+  filePartBytes,
+  findIncomplete,
+  getFileName,
+  listParts,
+} from "./file-objects.js";
 import { DestinationError } from "./limit-operations.js";
+import { maxRequests, maxRetryDelayMs } from "./request-gate.js";
+import { runConcurrently } from "./run-concurrently.js";
 
 /** Requests for small files mostly wait, so many run at once. Larger ones are limited by memory. */
 const maxSmallBytes = 256 * 1024;
-const maxSmallUploads = 32;
 const maxLargeUploads = 4;
+/** Shared by the files that have several parts. The AWS CLI sends as many. */
+const maxPartUploads = 10;
 /** The log is not read further while this many files wait. */
 const maxWaitingFiles = 2_000;
 const retryDelayMs = 500;
@@ -17,8 +39,10 @@ const maxDeletedAttempts = 120;
 interface Upload {
   /** False while the file is only staged. */
   isNeeded: boolean;
-  /** The number of stored parts. */
-  parts: number;
+  /** The numbers of the stored parts; null until they are listed, if there may be any. */
+  stored: Set<number> | null;
+  /** The CRC-32 of each part, from a read that matched the file's SHA-256. */
+  checksums?: number[];
   /** Resolves when the upload has ended, which means success if it was needed. */
   ended: Promise<void>;
 }
@@ -36,8 +60,11 @@ export class FileUploader {
   readonly #node: BackedUpNode;
   readonly #signal = this.stopping.signal;
   readonly #onError: (error: unknown) => void;
-  readonly #small = new Semaphore(maxSmallUploads);
+  readonly #small = new Semaphore(maxRequests);
   readonly #large = new Semaphore(maxLargeUploads);
+  readonly #parts = new Semaphore(maxPartUploads);
+  /** An earlier leader may have stored parts of the files that were staged up to this index. */
+  readonly #startIndex: number;
   /** The running uploads, and the finished ones of staged files, by ID. */
   readonly #uploads = new Map<string, Upload>();
   /** The indexes of the entries that publish a file which is not stored yet, ascending. */
@@ -48,6 +75,7 @@ export class FileUploader {
     this.#node = node;
     this.objects = objects;
     this.#onError = onError;
+    this.#startIndex = node.status().appliedIndex;
   }
 
   /** The last index that the head may reach, because the files up to it are stored. */
@@ -85,24 +113,26 @@ export class FileUploader {
   async store(files: readonly FileContent[]): Promise<void> {
     const queue = (await findIncomplete(this.objects, files)).values();
     const work = async (): Promise<void> => {
-      for (const { file } of queue) if (!this.#signal.aborted) await this.#finish(file);
+      for (const { file, parts } of queue)
+        if (!this.#signal.aborted) await this.#finish(file, parts > 0);
     };
-    await Promise.all(Array.from({ length: maxSmallUploads }, work));
+    await Promise.all(Array.from({ length: maxRequests }, work));
     this.#signal.throwIfAborted();
   }
 
-  #start(file: FileContent): Upload {
+  #start(file: FileContent, mayHaveParts = getStageIndex(file.id) <= this.#startIndex): Upload {
     const running = this.#uploads.get(file.id);
     if (running !== undefined) return running;
-    const upload: Upload = { isNeeded: false, parts: 0, ended: Promise.resolve() };
+    const stored = mayHaveParts ? null : new Set<number>();
+    const upload: Upload = { isNeeded: false, stored, ended: Promise.resolve() };
     this.#uploads.set(file.id, upload);
     upload.ended = this.#retry(file, upload);
     return upload;
   }
 
   /** Resolves when a published file is stored or recorded as lost, or the signal has aborted. */
-  async #finish(file: FileContent): Promise<void> {
-    const upload = this.#start(file);
+  async #finish(file: FileContent, mayHaveParts?: boolean): Promise<void> {
+    const upload = this.#start(file, mayHaveParts);
     upload.isNeeded = true;
     await upload.ended;
     if (this.#uploads.get(file.id) === upload) this.#uploads.delete(file.id);
@@ -112,12 +142,13 @@ export class FileUploader {
     const { files, dependencies } = this.#node;
     const slots = file.size > maxSmallBytes ? this.#large : this.#small;
     let deletedAttempts = 0;
+    let refusals = 0;
     while (!this.#signal.aborted && this.#uploads.get(file.id) === upload) {
       try {
         await slots.acquire(this.#signal);
         // A staged file may be on no disk yet, so only an attempt that began later proves a loss.
         const { isNeeded } = upload;
-        const failure = await this.#putParts(file, upload).finally(() => slots.release());
+        const failure = await this.#putFile(file, upload).finally(() => slots.release());
         if (failure === null) return;
         if (isNeeded) {
           if (files.get(file.id) === undefined) deletedAttempts++;
@@ -126,32 +157,81 @@ export class FileUploader {
           const problem = `cannot read the file ${file.id}: ${getErrorMessage(failure.error)}`;
           this.#onError(new Error(problem, { cause: failure.error }));
         }
+        await sleep(dependencies.scheduler, retryDelayMs, this.#signal);
       } catch (error) {
-        this.#onError(error);
+        await this.#backOff(error, refusals++);
       }
-      await sleep(dependencies.scheduler, retryDelayMs, this.#signal);
     }
   }
 
+  #backOff(error: unknown, retries: number): Promise<void> {
+    this.#onError(error);
+    const delayMs = getBackoffMs(retries, retryDelayMs, maxRetryDelayMs);
+    return sleep(this.#node.dependencies.scheduler, delayMs, this.#signal);
+  }
+
   /** Returns why the file could not be read, or null. Throws if the destination fails. */
-  async #putParts(file: FileContent, upload: Upload): Promise<{ error: unknown } | null> {
-    const { destination, history } = this.objects;
-    const chunks = this.#node.readFile(file, this.#signal);
-    let number = 0;
+  async #putFile(file: FileContent, upload: Upload): Promise<{ error: unknown } | null> {
     try {
-      for await (const part of splitFile(file, chunks, filePartBytes)) {
-        this.#signal.throwIfAborted();
-        if (number >= upload.parts)
-          await destination.put(getFileName(history, file.id, number), part);
-        number++;
-        upload.parts = Math.max(upload.parts, number);
-      }
+      if (countParts(file) > 1) await this.#putParts(file, upload);
+      else
+        for await (const bytes of this.#readVerified(file))
+          await this.objects.destination.put(getFileName(this.objects.history, file.id, 0), bytes);
       return null;
     } catch (error) {
       if (error instanceof DestinationError) throw error;
-      // The checksum may have failed because of a part that is stored already.
-      upload.parts = 0;
       return { error };
+    }
+  }
+
+  #readVerified(file: FileContent): AsyncIterable<Uint8Array> {
+    return splitFile(file, this.#node.readFile(file, this.#signal), filePartBytes);
+  }
+
+  /**
+   * Stores the parts that the destination lacks.
+   *
+   * A later leader keeps every part that it finds, and cannot read an encrypted one. A put is
+   * atomic, so the part is whole, but its bytes must be right too. The file's SHA-256 shows that
+   * only at its end. The file is therefore verified first, and then read again for the upload.
+   */
+  async #putParts(file: FileContent, upload: Upload): Promise<void> {
+    if (upload.stored === null) {
+      upload.stored = await listParts(this.objects, file);
+      // In a directory, a leader may have stopped before the fsync of the parts' names. Storing one
+      // part again makes all of them durable.
+      upload.stored.delete(countParts(file) - 1);
+    }
+    upload.checksums ??= await Array.fromAsync(this.#readVerified(file), (part) => crc32(part));
+    const { stored, checksums } = upload;
+    const reader = new ChunkReader(this.#node.readFile(file, this.#signal));
+    async function* readMissing(): AsyncGenerator<[number, Uint8Array], void, void> {
+      for (const [number, checksum] of checksums.entries()) {
+        const length = Math.min(filePartBytes, file.size - number * filePartBytes);
+        const bytes = await reader.expect(length);
+        if (stored.has(number)) continue;
+        if (crc32(bytes) !== checksum) throw new Error("its checksum does not match");
+        yield [number, bytes];
+      }
+    }
+    await runConcurrently(readMissing(), this.#parts, async ([number, bytes]) => {
+      await this.#putPart(file, number, bytes);
+      stored.add(number);
+    }).finally(() => reader.end());
+  }
+
+  /** Retries a part from memory, because a new attempt reads the file from its start. */
+  async #putPart({ id }: FileContent, number: number, bytes: Uint8Array): Promise<void> {
+    const { destination, history } = this.objects;
+    for (let retries = 0; ; retries++) {
+      this.#signal.throwIfAborted();
+      try {
+        return await destination.put(getFileName(history, id, number), bytes);
+      } catch (error) {
+        // The open read would keep a deleted file on the disk, even if space runs out.
+        if (this.#node.files.get(id) === undefined) throw error;
+        await this.#backOff(error, retries);
+      }
     }
   }
 

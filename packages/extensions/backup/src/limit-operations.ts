@@ -8,6 +8,7 @@ import {
   sleep,
 } from "@octopii/common";
 import type { Scheduler, Timer } from "@octopii/interfaces";
+import { OutageError, RequestGate, type RequestKind } from "./request-gate.js";
 import type { BackupDestination } from "./types.js";
 
 /** How long a request may make no progress. A slow transfer may take longer. */
@@ -28,6 +29,9 @@ const progressBytes = 256 * 1024;
 /** A request has failed, and is not retried any more. This says nothing about the stored data. */
 export class DestinationError extends Error {}
 
+/** Whether a name is that of a file's or a snapshot's part, of which many are stored at once. */
+export const isPart = (name: string): boolean => /^\d+\/(files|parts)\//.test(name);
+
 type Request<Result> = (signal: AbortSignal, onProgress: () => void) => Promise<Result>;
 
 /** Yields `bytes` in slices, and reports each one that the consumer has taken. */
@@ -43,8 +47,9 @@ export function* sliceWithProgress(
 }
 
 /**
- * Adds timeouts and retries to a destination, and verifies that it enforces conditions. Each
- * operation rejects with a {@link DestinationError}, or with the reason of `signal`.
+ * Adds timeouts, retries and a {@link RequestGate} to a destination, and verifies that it enforces
+ * conditions. Each operation rejects with a {@link DestinationError}, or with the reason of
+ * `signal`.
  */
 export function limitOperations(
   destination: BackupDestination,
@@ -52,21 +57,23 @@ export function limitOperations(
   signal: AbortSignal,
   onRetry?: (error: unknown) => void,
 ): BackupDestination {
-  const send = <Result>(request: Request<Result>) =>
-    sendWithRetries(request, scheduler, signal, onRetry);
-  const getHead = () => send((own) => destination.getHead(own));
+  const context = { gate: new RequestGate(scheduler, signal), scheduler, signal, onRetry };
+  const send = <Result>(kind: RequestKind, request: Request<Result>) =>
+    sendWithRetries(kind, request, context);
+  const getHead = () => send("log", (own) => destination.getHead(own));
   const putHead = (bytes: Uint8Array, version: string | null) =>
-    send((own) => destination.putHead(bytes, version, own));
+    send("log", (own) => destination.putHead(bytes, version, own));
   let enforcesConditions = false;
   return {
-    put: (name, bytes) => send((...request) => destination.put(name, bytes, ...request)),
-    get: (name) => send((...request) => destination.get(name, ...request)),
-    delete: (name) => send((own) => destination.delete(name, own)),
+    put: (name, bytes) =>
+      send(isPart(name) ? "bulk" : "log", (...request) => destination.put(name, bytes, ...request)),
+    get: (name) => send("bulk", (...request) => destination.get(name, ...request)),
+    delete: (name) => send("bulk", (own) => destination.delete(name, own)),
     async *list(folder, after) {
       // Each batch is a new listing, so that a retry continues after the last name.
       for (let last = after, size = firstBatchNames; ; size = maxBatchNames) {
         const names: string[] = [];
-        await send(async (own, onProgress) => {
+        await send("listing", async (own, onProgress) => {
           for await (const name of destination.list(folder, names.at(-1) ?? last, own)) {
             if (own.aborted || names.push(name) === size) break;
             onProgress();
@@ -108,34 +115,30 @@ export function limitOperations(
 const isReset = (error: unknown): boolean =>
   /^(ECONNRESET|EPIPE)$/.test(String(getErrorCode(objectOrEmpty(error).cause ?? error)));
 
+interface SendContext {
+  readonly gate: RequestGate;
+  readonly scheduler: Scheduler;
+  readonly signal: AbortSignal;
+  readonly onRetry: ((error: unknown) => void) | undefined;
+}
+
 async function sendWithRetries<Result>(
+  kind: RequestKind,
   request: Request<Result>,
-  scheduler: Scheduler,
-  signal: AbortSignal,
-  onRetry?: (error: unknown) => void,
+  context: SendContext,
 ): Promise<Result> {
+  const { gate, scheduler, signal, onRetry } = context;
   for (let retries = 0; ; retries++) {
-    signal.throwIfAborted();
     const attempt = new AbortController();
-    let timer: Timer | null = null;
-    const onProgress = (): void => {
-      timer?.cancel();
-      // An abandoned request may still report progress. `timer` is null by then, and stays so.
-      timer &&= startTimer();
-    };
-    const startTimer = () =>
-      scheduler.setTimer(idleTimeoutMs, () =>
-        attempt.abort(new Error(`it has not responded for ${idleTimeoutMs} ms`)),
-      );
-    timer = startTimer();
-    const stopListening = onAbort(signal, (reason) => attempt.abort(reason));
     try {
-      return await orAborted(request(attempt.signal, onProgress), attempt.signal);
-    } catch (cause) {
+      return await gate.run(kind, () => sendOnce(request, attempt, context));
+    } catch (error) {
       signal.throwIfAborted();
+      const cause = error instanceof OutageError ? error.cause : error;
       if (cause instanceof DestinationError) throw cause;
       // A timeout takes so long that only a first attempt is retried after one.
       if (
+        error instanceof OutageError ||
         retries >= (attempt.signal.aborted ? 1 : maxRetries) ||
         lastingCode.test(String(getErrorCode(cause)))
       )
@@ -144,11 +147,35 @@ async function sendWithRetries<Result>(
       // write. The next request on it fails, which must not count as the cause of a delay.
       if (retries === 0 && isReset(cause)) continue;
       onRetry?.(cause);
-    } finally {
-      timer.cancel();
-      timer = null;
-      stopListening();
     }
     await sleep(scheduler, getBackoffMs(retries, firstRetryDelayMs), signal);
+  }
+}
+
+/** Aborts `attempt` if the request makes no progress. */
+async function sendOnce<Result>(
+  request: Request<Result>,
+  attempt: AbortController,
+  { scheduler, signal }: SendContext,
+): Promise<Result> {
+  signal.throwIfAborted();
+  let timer: Timer | null = null;
+  const onProgress = (): void => {
+    timer?.cancel();
+    // An abandoned request may still report progress. `timer` is null by then, and stays so.
+    timer &&= startTimer();
+  };
+  const startTimer = () =>
+    scheduler.setTimer(idleTimeoutMs, () =>
+      attempt.abort(new Error(`it has not responded for ${idleTimeoutMs} ms`)),
+    );
+  timer = startTimer();
+  const stopListening = onAbort(signal, (reason) => attempt.abort(reason));
+  try {
+    return await orAborted(request(attempt.signal, onProgress), attempt.signal);
+  } finally {
+    timer.cancel();
+    timer = null;
+    stopListening();
   }
 }

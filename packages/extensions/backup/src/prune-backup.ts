@@ -2,6 +2,7 @@ import { hasAny, type SnapshotObject, type StoredObjects } from "./backup-object
 import { pruneFiles } from "./file-objects.js";
 import { createLink, type Link } from "./links.js";
 import { readOutline } from "./read-outline.js";
+import { deleteObjects } from "./run-concurrently.js";
 
 /**
  * Deletes the objects of one history that no moment after `cutoff` needs. The newest state always
@@ -31,19 +32,18 @@ export async function pruneBackup(
   if (base === undefined) return;
   // An orphan, which the head never named, is recognized by its rival; see `selectLinked`. Once the
   // rival is pruned, a restore could accept the orphan, so delete the orphans first.
-  for (const one of orphans)
-    await destination.delete(
-      "bytes" in one ? objects.getSnapshotName(one) : objects.getLogName(one),
-    );
+  await deleteObjects(
+    destination,
+    orphans.map((one) => ("bytes" in one ? objects.getSnapshotName(one) : objects.getLogName(one))),
+  );
   // Snapshots go first, so that an interruption leaves none without its parts or its log.
-  for await (const name of objects.listBefore("snapshots", base.index))
-    await destination.delete(name);
+  await deleteObjects(destination, objects.listBefore("snapshots", base.index));
   // The successor that proves the base's place may be deleted next, and a rival that is copied in
   // later would then unlink the base. This record takes over the proof.
   await destination.put(objects.getBaseName(base), new Uint8Array(0));
   // The files go before the rest, whose presence makes the next round finish an interrupted one.
   await pruneFiles(objects, base);
-  for await (const name of listReplaced(objects, base)) await destination.delete(name);
+  await deleteObjects(destination, listReplaced(objects, base));
 }
 
 /**

@@ -4,7 +4,8 @@ import type { BackupMoment } from "@octopii/core/internal";
 /**
  * Stores a continuous backup: immutable objects, and one head that is replaced conditionally. A
  * name is a path such as `12/log/0034`. A call that rejects is repeated. A call is abandoned, and
- * its signal aborts, after a minute in which it has neither settled nor called `onProgress`.
+ * its signal aborts, after a minute in which it has neither settled nor called `onProgress`. Up to
+ * 32 transfers and deletions run at once.
  */
 export interface BackupDestination {
   /** Stores an object atomically and durably. It has at most 8 MiB plus one log entry. */
@@ -112,9 +113,10 @@ export interface ReplayOptions {
   /** The ID of a history from `listBackups`. Default: the current one. */
   readonly history?: number | undefined;
   /**
-   * False leaves out the replicated files, so `restoreBackup` refuses the result. Default: true.
+   * False leaves out the replicated files, so `restoreBackup` refuses the result. `"exist"` does
+   * too, but checks in a listing that all of their objects exist. Default: true.
    */
-  readonly files?: boolean | undefined;
+  readonly files?: boolean | "exist" | undefined;
   /** Where a state machine with `persistence` keeps its files. Default: `path` plus `.state`. */
   readonly stateDirectory?: string | undefined;
   /** Keeps the decrypted objects by name, so that several calls download each once. */

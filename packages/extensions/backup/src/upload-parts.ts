@@ -1,10 +1,14 @@
 import { crc32 } from "node:zlib";
-import { ChunkReader } from "@octopii/common";
+import { ChunkReader, Semaphore } from "@octopii/common";
 import type { BackedUpNode, BackupMoment } from "@octopii/core/internal";
 import type { Entry } from "@octopii/raft";
 import { measureEntry, partBytes, type SnapshotObject } from "./backup-objects.js";
 import { putFileList } from "./file-objects.js";
 import type { FileUploader } from "./file-uploader.js";
+import { runConcurrently } from "./run-concurrently.js";
+
+/** Each is in memory, with its encrypted copy. */
+const maxPartUploads = 4;
 
 /** A snapshot whose parts are stored, but which no history has yet. */
 export type SnapshotParts = Omit<SnapshotObject, "previous" | "ageMs">;
@@ -44,22 +48,26 @@ export async function uploadParts(
   const { info, chunks, files } = await node.openSnapshot(moment);
   const reader = new ChunkReader(chunks);
   let isConfirmed: boolean | undefined;
-  try {
+  async function* readParts(): AsyncGenerator<{ name: string; bytes: Uint8Array }, void, void> {
     for (let at = 0; at < info.bytes; at += partBytes) {
       const bytes = await reader.expect(Math.min(partBytes, info.bytes - at));
       // Wait for a majority to confirm the state. This throws if the state has diverged. After a
       // timeout, the snapshot is uploaded as unconfirmed, and pruning keeps the older ones. A newer
       // snapshot could remove the file during the wait, so the first read opens it beforehand.
       isConfirmed ??= await node.waitForConfirmation(moment.index, signal);
-      const name = objects.getPartName(moment, at / partBytes);
+      yield { name: objects.getPartName(moment, at / partBytes), bytes };
+    }
+  }
+  try {
+    await runConcurrently(readParts(), new Semaphore(maxPartUploads), async ({ name, bytes }) => {
       const checksum = crc32(bytes);
-      if (stored.get(name) === checksum) continue;
+      if (stored.get(name) === checksum) return;
       // An upload that fails may still have replaced the part. Forget the old checksum first, or a
       // retry could skip a part that now has other bytes.
       stored.delete(name);
       await objects.destination.put(name, bytes);
       stored.set(name, checksum);
-    }
+    });
     // The stream reports a damaged snapshot only at its end. Read past the last byte, so that such
     // a snapshot fails here and is never added to the history.
     await reader.read(1);

@@ -75,6 +75,25 @@ it("continues a snapshot at the part that failed, even after a long outage", asy
   expect(parts).toEqual([...new Set(parts)]);
 });
 
+it("uploads a snapshot's parts in parallel", async () => {
+  const destination = new MemoryDestination();
+  const snapshot = () => [new Uint8Array(partBytes)];
+  const cluster = createCluster(() => ({ ...keyValueStore(), snapshot }), {
+    size: 1,
+    dependencies: { continuousBackup },
+    options: { tickMs: 100, backup: { destination } },
+  });
+  const started: string[] = [];
+  destination.before = (operation, name) => {
+    if (operation !== "put" || !name.includes("/parts/")) return;
+    started.push(name);
+    return sleep(cluster.getProcess(1).scheduler, 5_000);
+  };
+  await cluster.start();
+  await cluster.world.runUntil(() => started.length === 2);
+  expect(destination.find("/parts/")).toEqual([]);
+});
+
 it("passes the empty entry that an idle leader appends for a replaced disk", async () => {
   const cluster = await start();
   await cluster.write();

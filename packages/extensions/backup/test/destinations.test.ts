@@ -24,7 +24,14 @@ describe("a directory", () => {
   const open = (root: string, fileSystem = nodeFileSystem) =>
     new DirectoryDestination(root, { fileSystem, random: systemRandom });
 
-  describeDestinationContract(async () => open(await createRoot()));
+  describeDestinationContract(async () => {
+    const root = await createRoot();
+    // The requests of one process take turns. A file system of its own lets each writer race.
+    return Object.assign(open(root), {
+      putHead: (bytes: Uint8Array, version: string | null) =>
+        open(root, { ...nodeFileSystem }).putHead(bytes, version),
+    });
+  });
 
   it.each(["open", "rename"])("rejects a writer that pauses before its %s", async (step) => {
     const root = await createRoot();

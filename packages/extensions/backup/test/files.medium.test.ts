@@ -207,6 +207,58 @@ describe("a continuous backup", () => {
     expect(await getEnd()).toBe(leader().status().appliedIndex);
   });
 
+  it("continues a large file at its missing parts after a change of leader", async () => {
+    const cluster = await startWithFiles();
+    const { destination, world } = cluster;
+    destination.before = (_, name) => {
+      if (/files.*\.0000[13]$/.test(name)) throw new Error("503 Slow Down");
+    };
+    await cluster.put("video", 7 * mebibyte);
+    await world.runUntil(() => destination.find("/files/").length === 2);
+    await cluster.crashLeader();
+    destination.before = () => undefined;
+    await cluster.write();
+    expect(destination.puts.filter((name) => name.includes("/files/"))).toHaveLength(4);
+    expect(await (await cluster.restore()).readFiles()).toEqual(cluster.expected);
+  });
+
+  it.for(["", "/files/"])("sends few requests while puts to '%s' are refused", async (folder) => {
+    const { destination, leader, run, world, getEnd, getAlarms } = await startWithFiles();
+    let refused = 0;
+    destination.before = (operation, name) => {
+      if (!operation.startsWith("put") || !name.includes(folder)) return;
+      refused++;
+      throw Object.assign(new Error("access denied"), { code: "EACCES" });
+    };
+    const names = Array.from({ length: 100 }, (_, at) => `f${at}`);
+    await run(Promise.all(names.map((name) => leader().files.put(name, createBytes(name, 10)))));
+    await world.runFor(20_000);
+    refused = 0;
+    await world.runFor(30_000);
+    expect(refused).toBeLessThan(40);
+    expect(getAlarms()).toMatchObject([{ message: expect.stringContaining("access denied") }]);
+    destination.before = () => undefined;
+    await world.runFor(12_000);
+    expect(await getEnd()).toBe(leader().status().appliedIndex);
+  });
+
+  it("checks that every part exists without reading one", async () => {
+    const { put, world, destination, replay, run, host, getOptions } = await startWithFiles();
+    await put("a", 4 * mebibyte + 1);
+    await world.runFor(2_000);
+    const reads: string[] = [];
+    destination.before = (operation, name) => void (operation === "get" && reads.push(name));
+    const check = () => replay({ files: "exist" });
+    expect((await check()).files).toEqual({ count: 1, lostCount: 0, lostNames: [] });
+    await expect(run(restoreBackup("/file", getOptions(1), host))).rejects.toThrow("without its");
+    const middle = destination.find("/files/")[1] as string;
+    destination.objects.delete(middle);
+    await expect(check()).rejects.toThrow('cannot read the file "a"');
+    destination.objects.set(middle.replace(/\d+$/, "lost"), Buffer.of());
+    expect((await check()).files).toEqual({ count: 1, lostCount: 1, lostNames: ["a"] });
+    expect(reads.filter((name) => name.includes("/files/"))).toEqual([]);
+  });
+
   it("keeps a deleted file on the members until it has passed the deletion", async () => {
     const cluster = await startWithFiles();
     const { destination, world } = cluster;

@@ -116,11 +116,20 @@ it("restores a store's files from a backup file, and as of a revision or a time"
   expect(await readFiles("old")).toEqual([second]);
 
   const history = readdirSync(destination).find((name) => /^\d+$/.test(name)) as string;
-  rmSync(join(destination, history, "files"), { recursive: true });
-  expect(await octopii("backup", "verify", destination)).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining('cannot read the file "b"'),
+  const folder = join(destination, history, "files");
+  const unreadable = { code: 1, stderr: expect.stringContaining('cannot read the file "b"') };
+  const verifyListing = (backup: string) =>
+    octopii("backup", "verify", backup, "--skip-file-contents");
+  for (const name of readdirSync(folder)) writeFileSync(join(folder, name), "damaged");
+  expect(await octopii("backup", "verify", destination)).toMatchObject(unreadable);
+  expect(await verifyListing(destination)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(", 1 file).\nNot checked: the contents of the files."),
   });
+  expect((await verifyListing(file)).code).toBe(2);
+  rmSync(folder, { recursive: true });
+  expect(await octopii("backup", "verify", destination)).toMatchObject(unreadable);
+  expect(await verifyListing(destination)).toMatchObject(unreadable);
   expect((await octopii("data", "scan", "ready", "--backup", destination)).code).toBe(0);
   expect(await octopii("data", "export", "-", "--backup", destination)).toMatchObject({
     code: 0,

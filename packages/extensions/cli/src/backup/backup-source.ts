@@ -33,6 +33,8 @@ export interface PastSource extends MomentOptions {
   readonly location: string;
   /** Default: `readRows`. */
   readonly purpose?: ReplayPurpose;
+  /** Default: whether the purpose needs them. */
+  readonly files?: ReplayOptions["files"];
   readonly start?: ReplayOptions["start"];
   /** Receives the state machine of a store before the replay. */
   readonly observe?: (machine: StateMachine) => void;
@@ -118,7 +120,7 @@ export async function withBackupFile<Result>(
       revision,
       history,
       start,
-      files: purpose === "restore" || purpose === "verify",
+      files: moment.files ?? (purpose === "restore" || purpose === "verify"),
       stateDirectory,
       cache: moment.cache,
       onProgress: (done, total) => progress.show(`Reading the backup: ${done} of ${total} objects`),

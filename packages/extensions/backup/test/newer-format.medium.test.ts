@@ -1,0 +1,47 @@
+import { crc32 } from "node:zlib";
+import { ChunkReader, writeU32 } from "@octopii/common";
+import { type CoreError, keyValueStore } from "@octopii/core";
+import { AddressBook } from "@octopii/raft-server/internal";
+import { expect, it } from "vitest";
+import { start } from "./support/start-cluster.js";
+
+async function expectNewer(replay: Promise<unknown>): Promise<void> {
+  const error = (await replay.catch((cause) => cause)) as CoreError;
+  expect(error.message).toContain(" 99, ");
+  expect(error.message).toContain("Use the release that wrote it.");
+  expect(error.message).not.toMatch(/damaged|corrupt|last good|that revision|earlier moment/i);
+  expect(error.details).not.toHaveProperty("lastGood");
+}
+
+it("names the release for a newer log object, and still restores the moments before", async () => {
+  const { write, destination, replay, leader } = await start({}, { size: 1 });
+  await write();
+  const revision = leader().status().appliedIndex;
+  await write();
+  const name = destination.find("/log/").at(-1) as string;
+  const bytes = destination.objects.get(name) as Uint8Array;
+  bytes[0] = 99;
+  await expect(replay()).rejects.toThrow("The last good moment");
+  writeU32(bytes, bytes.length - 4, crc32(bytes.subarray(0, -4), crc32(name)));
+  await expectNewer(replay());
+  expect(await replay({ revision })).toMatchObject({ revision });
+});
+
+it("names the release for a newer section of a snapshot", async () => {
+  const { replay } = await start({}, { size: 1 });
+  async function* readNewer() {
+    yield Uint8Array.of(99);
+  }
+  const restore = () => new AddressBook([]).restore(new ChunkReader(readNewer()));
+  await expectNewer(replay({ createStateMachine: () => ({ ...keyValueStore(), restore }) }));
+});
+
+it("names the release if an entry raises the cluster's version beyond this release's", async () => {
+  const { write, replay } = await start({}, { size: 1 });
+  await write();
+  function apply(): Uint8Array {
+    new AddressBook([]).version.raise(99, 1);
+    return new Uint8Array(0);
+  }
+  await expectNewer(replay({ createStateMachine: () => ({ ...keyValueStore(), apply }) }));
+});
