@@ -33,7 +33,8 @@ export interface RpcOptions {
   /** Like `maxItems`, for the nesting of a message: 1 to 512. Default: 64. */
   readonly maxDepth?: number;
   /**
-   * The limit on each stream's write queue. Calls and responses beyond it fail with
+   * The limit on each stream's write queue, apart from the one large message that each streaming
+   * call may have in it. Calls and responses beyond it fail with
    * `RESOURCE_EXHAUSTED`, except that the unary calls of `connect()` and of a channel wait. A
    * server stops reading requests while its queue is a quarter full.
    * Default: 64 MiB, or `maxFrameBytes` if that is more.
@@ -62,7 +63,9 @@ export interface RpcOptions {
   /**
    * The memory budget for incoming requests and their responses across all connections. One
    * connection may use a quarter of it. Beyond it, requests and responses above 1 KiB fail with
-   * `RESOURCE_EXHAUSTED`. Usage may exceed it by one frame. Default: 256 MiB.
+   * `RESOURCE_EXHAUSTED`. Streams instead wait before they produce their next message. The grown
+   * windows of streams, also of a caller's, use up to a quarter. Usage may exceed the budget by one
+   * frame for each connection. Default: 256 MiB.
    */
   readonly maxMemoryBytes?: number;
 }

@@ -10,7 +10,10 @@ const maxWaitingStreams = 4_096;
 /** The operations that the streams of a connection call on it. */
 export interface StreamsOwner {
   readonly context: {
-    readonly config: Pick<TlsTransportConfig, "sendBufferBytes" | "streamWindowBytes">;
+    readonly config: Pick<
+      TlsTransportConfig,
+      "sendBufferBytes" | "streamWindowBytes" | "connectionWindowBytes"
+    >;
   };
   readonly remoteAddress: string;
   readonly backlog: StreamBacklog;

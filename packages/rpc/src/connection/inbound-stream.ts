@@ -4,11 +4,13 @@ import { isRpcError, RpcError } from "../errors.js";
 import { headerBytes, noBytes } from "../frames/frame-format.js";
 import type { StreamRoute } from "../router.js";
 import { Duplex } from "../streaming/duplex.js";
+import { largeMessageBytes } from "../streaming/message-sender.js";
+import type { PullQueue } from "../streaming/pull-queue.js";
 import type { FrameStream } from "./frame-stream.js";
 import { InvalidResponseError } from "./handler-failure.js";
 import type { InboundCall } from "./inbound-call.js";
 import { createMemoryRejection } from "./rejection.js";
-import { type StreamMemory, smallPayloadBytes } from "./stream-memory.js";
+import type { StreamMemory } from "./stream-memory.js";
 
 /** Up to this many calls keep too little unreturned credit to matter to an `UploadBudget`. */
 const maxUncrowdedCalls = 8;
@@ -19,6 +21,7 @@ export function runStreamHandler(
   route: StreamRoute,
   frames: FrameStream,
   memory: StreamMemory,
+  pulls: PullQueue,
 ): void {
   const { owner, method } = call;
   const { config, counters } = owner.endpoint;
@@ -33,16 +36,17 @@ export function runStreamHandler(
       uploads: null,
       maxMessageBytes: config.maxFrameBytes,
       frames,
+      pulls,
       server: {
         hold: (bytes) => memory.addPayload(bytes),
         isCrowded: () => counters.runningHandlers > maxUncrowdedCalls,
       },
-      admit: (bytes) => {
+      admit: (bytes, isExpected) => {
         if (headerBytes + bytes > config.maxFrameBytes) throw createTooLargeError();
-        // Without memory, a large message fails the call. A small one is still sent, but the result
-        // `false` pauses the handler until it is written.
-        const hasMemory = owner.hasMemory();
-        if (hasMemory || bytes <= smallPayloadBytes) return hasMemory;
+        // Without memory, a small message is still sent, but `false` pauses the handler until it is
+        // written.
+        if (bytes < largeMessageBytes) return owner.hasMemory();
+        if (owner.mayQueueMessage(isExpected)) return true;
         const { status, message } = createMemoryRejection(config);
         throw new RpcError(status, message);
       },

@@ -61,7 +61,7 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
   }
 
   #start(): void {
-    const { method, requests } = this.#fields;
+    const { method, requests, signal } = this.#fields;
     const { call, stream } = this.#fields.start();
     const cancel = stream.cancel.bind(stream, call);
     const duplex = this.#createDuplex(call, stream);
@@ -71,7 +71,9 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
     call.cancelOnClose = method.cancelOnClose;
     call.response.then(
       () => duplex.receiver.end(),
-      (error: unknown) => duplex.receiver.end({ error }),
+      // A caller that aborts may never read again, and unread messages would keep a grown window.
+      (error: unknown) =>
+        signal?.aborted ? duplex.receiver.discard({ error }) : duplex.receiver.end({ error }),
     );
     duplex.sender.run(requests).then(
       () => {

@@ -65,6 +65,7 @@ export class RpcServer implements ServerStreamOwner {
       calls: 0,
       bytes: 0,
       memoryBytes: 0,
+      messageBytes: 0,
       streams: 0,
     });
     if (this.closing && !this.#isAwaitingPeers) rejectStream(stream, rpcStreamCodes.closed);

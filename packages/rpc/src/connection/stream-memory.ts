@@ -11,6 +11,8 @@ export interface ConnectionLoad {
   bytes: number;
   /** The bytes counted against `maxMemoryBytes`. */
   memoryBytes: number;
+  /** The part of `memoryBytes` that is in large messages of streams, waiting to be written. */
+  messageBytes: number;
   streams: number;
 }
 
@@ -22,6 +24,9 @@ export interface ConnectionLoad {
  * connection may use a quarter of it, which leaves room for the others. Beyond either limit,
  * `ServerStream` rejects requests and responses above `smallPayloadBytes`.
  *
+ * The large messages that streams have queued are outside that quarter, so that many downloads do
+ * not fail the other calls of their connection. `PullQueue` limits them.
+ *
  * Peers that never complete a frame or never read could hold the whole budget forever. When it is
  * used up, `RpcServer.reclaimMemory` therefore resets the streams that have waited too long.
  */
@@ -30,6 +35,7 @@ export class StreamMemory {
   bufferedBytes = 0;
   /** Since when the buffers have been waiting for the peer to read or to complete a frame. */
   waitingSince = 0;
+  #messageBytes = 0;
   readonly #endpoint: Endpoint;
   readonly #load: ConnectionLoad;
   readonly #frames: FrameStream;
@@ -56,6 +62,8 @@ export class StreamMemory {
   update(): void {
     const frames = this.#frames;
     const bytes = frames.open ? frames.writer.memoryBytes + frames.decoder.allocatedBytes : 0;
+    this.#load.messageBytes += frames.writer.messageBytes - this.#messageBytes;
+    this.#messageBytes = frames.writer.messageBytes;
     if (bytes === this.bufferedBytes) return;
     if (this.bufferedBytes === 0) this.waitingSince = this.#endpoint.clock.now();
     this.add(bytes - this.bufferedBytes);
@@ -67,7 +75,7 @@ export class StreamMemory {
     const { config, counters } = this.#endpoint;
     return (
       counters.memoryBytes - ownBytes < config.maxMemoryBytes &&
-      this.#load.memoryBytes - ownBytes < config.maxMemoryBytes / 4
+      this.#load.memoryBytes - this.#load.messageBytes - ownBytes < config.maxMemoryBytes / 4
     );
   }
 }

@@ -55,7 +55,7 @@ export const rpcStreamCodes = {
   tooManyStreams: 4,
   /** The sender held memory for too long while the receiver had reached `maxMemoryBytes`. */
   tooSlow: 5,
-  /** The sender exceeded its credit, or granted credit for bytes that it had not received. */
+  /** The sender exceeded its credit, or granted more than the receiver accepts. */
   flowControl: 6,
 } as const;
 
@@ -84,6 +84,11 @@ export const frameFlags = {
   notExecuted: 2,
   /** REQUEST: opens a streaming call, which a RESPONSE or ERROR ends. */
   stream: 4,
+  /**
+   * MESSAGE, BATCH: the sender accepts credit up to `maxStreamWindowBytes`. A sender without this
+   * flag resets the stream at more than `streamWindowBytes`. A receiver may ignore it.
+   */
+  growable: 8,
 } as const;
 
 export const cancelReasons = {
@@ -103,6 +108,8 @@ export const timeoutFieldBytes = 4;
 export const noTimeout = 0xffff_ffff;
 /** The initial credit of each direction of a streaming call. */
 export const streamWindowBytes = 262_144;
+/** The most credit that a sender accepts once it has set the flag `growable`. */
+export const maxStreamWindowBytes = 67_108_864;
 /** The credit that a MESSAGE or BATCH costs in addition to its body. It bounds tiny frames. */
 export const frameCostBytes = 256;
 

@@ -1,7 +1,12 @@
 import { readU32 } from "@octopii/common";
 import type { Codec } from "../codecs/codec.js";
 import type { FrameProblem } from "../frames/frame-decoder.js";
-import { frameTypes, isValidStreamBody, rpcStreamCodes } from "../frames/frame-format.js";
+import {
+  frameFlags,
+  frameTypes,
+  isValidStreamBody,
+  rpcStreamCodes,
+} from "../frames/frame-format.js";
 import { MessageReceiver, type ReceiverLink } from "./message-receiver.js";
 import { MessageSender, type SenderLink } from "./message-sender.js";
 
@@ -12,7 +17,8 @@ import { MessageSender, type SenderLink } from "./message-sender.js";
  * would stall the other calls. Each direction of a call therefore has its own flow control. The
  * sender starts with `streamWindowBytes` of credit, and spends it on each frame. The receiver
  * returns it in CREDIT frames as the application reads. Any positive credit allows one more
- * message, so a message that is larger than the window can still be sent.
+ * message, so a message that is larger than the window can still be sent. The receiver grants
+ * more while its reader keeps up, as `WindowPool` describes.
  *
  * A caller whose `UploadBudget` is used up holds its next message back, and sends a CREDIT of 0
  * bytes. The server returns a CREDIT of 0 bytes once the handler waits for that message.
@@ -29,7 +35,13 @@ export class Duplex<Sent = unknown, Received = unknown> {
   }
 
   /** Handles a MESSAGE, BATCH, CREDIT or END frame whose body is `bytes[start, end)`. */
-  onFrame(type: number, bytes: Uint8Array, start: number, end: number): FrameProblem | null {
+  onFrame(
+    type: number,
+    flags: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+  ): FrameProblem | null {
     // `subarray` could return a Buffer, whose `slice` does not copy.
     const body = new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start);
     if (!isValidStreamBody(type, body))
@@ -46,7 +58,7 @@ export class Duplex<Sent = unknown, Received = unknown> {
     const isAllowed =
       type === frameTypes.credit
         ? this.sender.grant(readU32(body, 0))
-        : this.receiver.push(type === frameTypes.batch, body);
+        : this.receiver.push(type === frameTypes.batch, body, (flags & frameFlags.growable) !== 0);
     if (isAllowed) return null;
     const reason = "The peer violated the flow control of a streaming call.";
     return { code: rpcStreamCodes.flowControl, reason };

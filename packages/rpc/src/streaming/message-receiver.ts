@@ -2,11 +2,12 @@ import { copyToOwnBuffer, minFreedBytes, readU32 } from "@octopii/common";
 import type { Codec } from "../codecs/codec.js";
 import { createCreditFrame, type OutgoingFrame } from "../frames/frame-encoder.js";
 import { frameCostBytes, lengthBytes, streamWindowBytes } from "../frames/frame-format.js";
+import { RecentBytes, type WindowPool } from "./window-pool.js";
 
 /** Connects a {@link MessageReceiver} to its call. */
 export interface ReceiverLink {
   readonly callId: number;
-  readonly frames: { send(frame: OutgoingFrame): void };
+  readonly frames: { readonly windows: WindowPool; send(frame: OutgoingFrame): void };
   /** Only a server counts unread messages against a memory budget. */
   readonly server?: {
     /** Reports a change of the buffered bytes. */
@@ -22,6 +23,8 @@ export interface ReceiverLink {
 interface UnreadFrame {
   readonly isBatch: boolean;
   readonly bytes: Uint8Array;
+  /** Null if the frame cannot grow the window. */
+  readonly arrivedAt: number | null;
   offset: number;
 }
 
@@ -36,6 +39,8 @@ const creditStepBytes = streamWindowBytes / 4;
  * credit as unread, so many idle calls would otherwise use up its `UploadBudget`.
  */
 const idleCreditStepBytes = 4_096;
+/** A stream that is fast enough to grow its window has larger frames, so others are not timed. */
+const minTimedBytes = 4_096;
 
 /**
  * Buffers the messages of one direction of a streaming call, and grants credit as they are read.
@@ -43,14 +48,20 @@ const idleCreditStepBytes = 4_096;
  * buffer of a message of at least `minFreedBytes` holds no other message, so its reader may free it.
  */
 export class MessageReceiver<Message> implements AsyncIterableIterator<Message> {
+  /** The part of the buffered bytes that the growth of the window does not cover. */
+  chargedBytes = 0;
   /** The size of the buffered frames, plus `frameCostBytes` for each. */
-  heldBytes = 0;
+  #heldBytes = 0;
+  /** How far the window exceeds `streamWindowBytes`. */
+  #grownBytes = 0;
+  #recent: RecentBytes | null = null;
   readonly #link: ReceiverLink;
   readonly #codec: Codec<Message>;
   readonly #frames: UnreadFrame[] = [];
   readonly #readers: ((result: Promise<Result<Message>>) => void)[] = [];
   /** The bytes that the peer may still send. Its last frame may overdraw them (see `Duplex`). */
   #credit = streamWindowBytes;
+  /** The credit that is due to the peer. */
   #consumed = 0;
   #isEnded = false;
   /** The state of {@link reportDemand} for the peer's next frame. */
@@ -64,7 +75,7 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
   }
 
   /** Buffers the body of a valid frame. Returns false if the peer had no credit for it. */
-  push(isBatch: boolean, body: Uint8Array): boolean {
+  push(isBatch: boolean, body: Uint8Array, isGrowable: boolean): boolean {
     if (this.#credit <= 0) return false;
     this.#credit -= body.length + frameCostBytes;
     this.#demand = "unrequested";
@@ -72,7 +83,9 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
     // A small view would keep a whole chunk of the transport alive, although only its own length
     // counts against the limits. Such a body is copied.
     const isWasteful = body.buffer.byteLength > 2 * body.length + frameCostBytes;
-    this.#frames.push({ isBatch, bytes: isWasteful ? body.slice() : body, offset: 0 });
+    const isTimed = isGrowable && (body.length >= minTimedBytes || this.#grownBytes > 0);
+    const arrivedAt = isTimed ? this.#link.frames.windows.now() : null;
+    this.#frames.push({ isBatch, bytes: isWasteful ? body.slice() : body, arrivedAt, offset: 0 });
     this.#hold(body.length + frameCostBytes);
     this.#serveReaders();
     return true;
@@ -97,6 +110,7 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
     if (this.#isEnded) return;
     this.#isEnded = true;
     this.#failure = failure;
+    this.#hold(0);
     this.#serveReaders();
   }
 
@@ -107,7 +121,7 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
     // Clearing the flag lets `end` replace the earlier result.
     if (this.#frames.length > 0 || failure === null) this.#isEnded = false;
     this.#frames.length = 0;
-    this.#hold(-this.heldBytes);
+    this.#hold(-this.#heldBytes);
     this.end(failure);
   }
 
@@ -141,7 +155,7 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
     const start = isBatch ? offset + lengthBytes : 0;
     const length = isBatch ? readU32(bytes, offset) : bytes.length;
     frame.offset = start + length;
-    if (frame.offset === bytes.length) this.#release(bytes.length + frameCostBytes);
+    if (frame.offset === bytes.length) this.#release(frame);
     try {
       const view = bytes.subarray(start, start + length);
       // Only another implementation would put a large message in a batch.
@@ -154,14 +168,33 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
     }
   }
 
-  #release(cost: number): void {
+  #release({ bytes, arrivedAt }: UnreadFrame): void {
+    const cost = bytes.length + frameCostBytes;
     this.#frames.shift();
+    if (arrivedAt !== null && !this.#isEnded) this.#resizeWindow(cost, arrivedAt);
     this.#hold(-cost);
     this.#consumed += cost;
     // A caller that has sent its last message still needs the credit for its `UploadBudget`.
     if (this.#isEnded && this.#link.server === undefined) return;
     const isIdle = this.#frames.length === 0 && this.#link.server?.isCrowded();
-    if (this.#consumed >= (isIdle ? idleCreditStepBytes : creditStepBytes)) this.#returnCredit();
+    const stepBytes = Math.max(creditStepBytes, this.#grownBytes >> 4);
+    if (this.#consumed >= (isIdle ? idleCreditStepBytes : stepBytes)) this.#returnCredit();
+  }
+
+  /**
+   * Sizes the window after a frame was read. The frame counts from its arrival, so that a reader
+   * that is slow, or that empties the buffer after a pause, does not pass for a fast link.
+   */
+  #resizeWindow(cost: number, arrivedAt: number): void {
+    const { windows } = this.#link.frames;
+    this.#recent ??= new RecentBytes();
+    const recent = this.#recent.add(cost, arrivedAt, windows.getHorizonStart(windows.now()));
+    // Rounding down ignores the few bytes by which a sender overdraws its credit.
+    const wanted = recent - (recent % creditStepBytes) - streamWindowBytes;
+    // The window shrinks by withholding credit, but by at most half in each round trip.
+    const before = this.#grownBytes;
+    this.#grownBytes = windows.resize(before, Math.max(0, wanted, before - (cost >> 1)));
+    this.#consumed += this.#grownBytes - before;
   }
 
   #returnCredit(): void {
@@ -175,8 +208,13 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
   }
 
   #hold(bytes: number): void {
-    this.heldBytes += bytes;
-    this.#link.server?.hold(bytes);
+    this.#heldBytes += bytes;
+    // Nothing more is buffered after the end, so the pool needs to cover only what is unread.
+    if (this.#isEnded && this.#grownBytes > this.#heldBytes)
+      this.#grownBytes = this.#link.frames.windows.resize(this.#grownBytes, this.#heldBytes);
+    const chargedBytes = Math.max(0, this.#heldBytes - this.#grownBytes);
+    this.#link.server?.hold(chargedBytes - this.chargedBytes);
+    this.chargedBytes = chargedBytes;
   }
 
   #serveReaders(): void {

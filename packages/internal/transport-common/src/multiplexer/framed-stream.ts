@@ -9,6 +9,7 @@ import { ReceiveQueue } from "./receive-queue.js";
 /** The operations that a stream calls on its connection. */
 export interface FramedStreamOwner extends StreamOwner {
   readonly streamWindowBytes: number;
+  readonly connectionWindowBytes: number;
   sendReset(stream: FramedStream, code: number): void;
   sendStop(stream: FramedStream, code: number): void;
   /** Data was read or discarded, so the peer may be due more credit. */
@@ -61,7 +62,10 @@ export class FramedStream extends BaseStream<FramedStreamOwner> {
   }
 
   widenWindow(bytes: number): void {
-    this.received.windowBytes = Math.max(this.received.windowBytes, bytes);
+    const { streamWindowBytes, connectionWindowBytes } = this.owner;
+    // One unread stream must leave the others their half of the connection's window.
+    const allowed = Math.min(Math.floor(bytes), Math.floor(connectionWindowBytes / 2) - 1);
+    this.received.windowBytes = Math.max(allowed, streamWindowBytes);
   }
 
   abortSend(code: number): void {

@@ -24,6 +24,7 @@ export class FramedStreams<Frame extends SizedFrame>
   implements FramedStreamOwner
 {
   readonly streamWindowBytes: number;
+  readonly connectionWindowBytes: number;
   withPendingEvents: FramedStream[] = [];
   readonly #sender: FrameSender<Frame>;
 
@@ -31,6 +32,7 @@ export class FramedStreams<Frame extends SizedFrame>
     super(owner, table);
     this.#sender = sender;
     this.streamWindowBytes = owner.context.config.streamWindowBytes;
+    this.connectionWindowBytes = owner.context.config.connectionWindowBytes;
   }
 
   /**

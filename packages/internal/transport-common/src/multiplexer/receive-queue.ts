@@ -24,10 +24,12 @@ export class ReceiveQueue {
   #received = 0;
   #read = 0;
   #limit: number;
+  readonly #initialBytes: number;
 
   constructor(windowBytes: number) {
     this.windowBytes = windowBytes;
     this.#limit = windowBytes;
+    this.#initialBytes = windowBytes;
   }
 
   get isEmpty(): boolean {
@@ -86,9 +88,12 @@ export class ReceiveQueue {
 
   /**
    * Returns a new limit for the peer once half of the window has been read, and null before that.
+   * A widened window is sized for the link, which half of it would not fill, so its steps are smaller.
    */
   nextLimit(): number | null {
-    if ((this.#limit - this.#read) * 2 > this.windowBytes) return null;
+    const { windowBytes } = this;
+    const stepBytes = windowBytes / (windowBytes > this.#initialBytes ? 8 : 2);
+    if (this.#limit - this.#read > windowBytes - stepBytes) return null;
     this.#limit = this.#read + this.windowBytes;
     return this.#limit;
   }
