@@ -67,6 +67,7 @@ jobs:
           - upgrade
           - model
           - files
+          - transfers
           - windows
           - mutation-1
           - mutation-2

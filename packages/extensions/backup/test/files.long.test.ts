@@ -8,6 +8,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { findProgram } from "../../../../tools/shared/find-program.js";
 import { listBackups } from "../src/index.js";
 import type { Actions } from "./support/files-node.js";
+import { connectActions } from "./support/process-actions.js";
 import { startMinio } from "./support/start-minio.js";
 
 const minio = findProgram("minio");
@@ -30,19 +31,7 @@ async function forkMember(real: RealCluster, id: number, options: object = {}) {
     stdio: "inherit",
     env: { ...process.env, NODE_NO_WARNINGS: "1" },
   });
-  const pending = new Map<number, (reply: { result?: unknown; error?: string }) => void>();
-  child.on("message", (reply: { id: number }) => pending.get(reply.id)?.(reply as object));
-  child.on("exit", () => {
-    for (const settle of pending.values()) settle({ error: `Node ${id} has exited` });
-  });
-  const call = <Name extends keyof Actions>(name: Name, ...args: Parameters<Actions[Name]>) =>
-    new Promise<Awaited<ReturnType<Actions[Name]>>>((resolve, reject) => {
-      const request = { id: pending.size, name, args };
-      pending.set(request.id, ({ result, error }) =>
-        error === undefined ? resolve(result as never) : reject(new Error(error)),
-      );
-      child.send(request);
-    });
+  const call = connectActions<Actions>(child, `Node ${id}`);
   await call("resetMemory");
   return { id, call, kill: () => kill(child) };
 }

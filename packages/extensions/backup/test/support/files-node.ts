@@ -8,6 +8,7 @@ import "age-encryption";
 import { noopLogger } from "@octopii/common";
 import { createNode, keyValueStore, type Node, restoreBackup } from "@octopii/core";
 import { continuousBackup, replayBackup } from "../../src/index.js";
+import { serveActions } from "./process-actions.js";
 
 const options = JSON.parse(process.argv[2] as string);
 const zeros = Buffer.alloc(64 * 1024);
@@ -87,12 +88,4 @@ const actions = {
 
 export type Actions = typeof actions;
 
-process.on(
-  "message",
-  ({ id, name, args }: { id: number; name: keyof Actions; args: unknown[] }) =>
-    void (Reflect.apply(actions[name], undefined, args) as Promise<unknown>).then(
-      (result) => process.send?.({ id, result }),
-      (error: Error) => process.send?.({ id, error: error.stack }),
-    ),
-);
-process.on("disconnect", () => process.exit());
+serveActions(actions);
