@@ -4,6 +4,8 @@ interface Benchmark {
   readonly summary: string;
   /** How much longer than the others it may run before it is stopped. */
   readonly extraMinutes?: number;
+  /** Whether its processes call `gc()`. The others run without any V8 flag. */
+  readonly needsGc?: true;
   /** Imports only its own code. Returns no rows if it was skipped, and prints the reason. */
   run(): Promise<Row[]>;
 }
@@ -26,6 +28,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
   },
   typed: {
     summary: "a million typed rows in snapshots and restarts, their heap, scans and live queries",
+    needsGc: true,
     run: async () => (await import("./typed/typed.js")).benchTyped(),
   },
   files: {
@@ -42,6 +45,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
   },
   tables: {
     summary: "pages and inserts against PostgreSQL, and the size of a row",
+    needsGc: true,
     run: async () => (await import("./tables/tables.js")).benchTables(),
   },
   jobs: {
@@ -54,6 +58,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
   },
   store: {
     summary: "the longest block of the event loop in a snapshot and a restore",
+    needsGc: true,
     run: async () => (await import("./store/blocking.js")).benchStoreBlocking(),
   },
   large: {

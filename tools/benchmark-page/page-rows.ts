@@ -21,6 +21,10 @@ const tables: Record<string, Table> = {
       "files/client/large-put": "put 128 MiB from a client",
       "files/client/large-read": "read 128 MiB from a client",
       "files/client/small-puts": "put 4 KiB from a client, 32 at a time",
+      "files/client/256KiB-puts": "put 256 KiB from a client, 32 at a time",
+      "files/client/256KiB-reads": "read 256 KiB from a client, 32 at a time",
+      "files/client/300-downloads": "read 1 MiB from a client, 300 at once",
+      "files/client/distant-read": "read 32 MiB with a round trip of 50 ms",
     },
   },
   "The parts alone": {

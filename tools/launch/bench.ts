@@ -7,12 +7,13 @@ import { buildJavaScript } from "../build/build-javascript.js";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
 import { repositoryRoot } from "../shared/root.js";
 
-const timeoutMinutes = 12;
+const timeoutMinutes = 15;
 const getTimeoutMinutes = (name: string): number =>
   timeoutMinutes + (benchmarks[name]?.extraMinutes ?? 0);
-const variables = "ROUNDS ROUND_MS ROWS JOBS WORKLOADS CONTENDERS DIRECTORY PROFILES ETCD BASELINE"
-  .split(" ")
-  .map((name) => `OCTOPII_BENCH_${name}`);
+const variables =
+  "ROUNDS ROUND_MS WARM_UP_MS ROWS JOBS FILE_MIB WORKLOADS CONTENDERS DIRECTORY PROFILES ETCD BASELINE"
+    .split(" ")
+    .map((name) => `OCTOPII_BENCH_${name}`);
 const summaries = Object.entries(benchmarks).map(
   ([name, { summary }]) => `  ${name.padEnd(15)}${summary}`,
 );
@@ -22,7 +23,7 @@ const { values, positionals } = parseCommandLine(
 
 Compares Octopii with similar software. Use an otherwise idle Linux machine; see bench/README.md.
 
-Benchmarks (default: all, which takes 45 to 70 minutes):
+Benchmarks (default: all, which takes 60 to 90 minutes):
 ${summaries.join("\n")}
 
 Options:
@@ -58,7 +59,8 @@ function killGroup(): void {
 async function run(name: string): Promise<string> {
   const recorded = values.record ? [`results/${name}.json`] : [];
   const file = typeof values.json === "string" ? [resolve(values.json)] : recorded;
-  const args = ["--expose-gc", "--import", "tsx", "src/main.ts", name, ...file];
+  const flags = benchmarks[name]?.needsGc ? ["--expose-gc"] : [];
+  const args = [...flags, "--import", "tsx", "src/main.ts", name, ...file];
   const child = spawn(process.execPath, args, {
     cwd: resolve(repositoryRoot, "bench"),
     stdio: ["ignore", "inherit", "inherit"],

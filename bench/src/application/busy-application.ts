@@ -6,6 +6,7 @@ import { type Etcd, findEtcd, startEtcdCluster } from "../cluster/etcd-cluster.j
 import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
 import { createProbedProcess, type ProbedMember } from "../cluster/probed-member.js";
 import { isContending, readSettings } from "../cluster/settings.js";
+import { takeTurns } from "../cluster/take-turns.js";
 import { createRow, median, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
 import type { ApplicationProbes } from "./application-process.js";
@@ -71,7 +72,7 @@ async function measureRound(deployment: Deployment, durationMs: number): Promise
 
 /** Compares an embedded node, a node on a worker thread and etcd's client in a busy application. */
 export async function measureBusyApplication(): Promise<Row[]> {
-  const { rounds, roundMs } = readSettings({ roundMs: 2_000 });
+  const settings = readSettings({ roundMs: 2_000 });
   const etcd = isContending("etcd") ? findTitle("etcd") : null;
   const ours = ["embedded", "worker"] as const;
   const samples: Record<System, Figures[]> = { embedded: [], worker: [], etcd: [] };
@@ -83,11 +84,11 @@ export async function measureBusyApplication(): Promise<Row[]> {
         deployments.set(system, deployment);
         for (const application of deployment.applications) await application.waitUntilServing();
       }
-      for (let round = 1; round <= rounds; round++) {
-        console.error(`busy: application, round ${round} of ${rounds}`);
-        for (const [system, deployment] of deployments)
-          samples[system].push(await measureRound(deployment, roundMs));
-      }
+      console.error("busy: application");
+      const contenders = [...deployments.values()];
+      const series = await takeTurns({ contenders, measure: measureRound }, settings);
+      for (const [at, system] of [...deployments.keys()].entries())
+        samples[system] = series[at] ?? [];
     } finally {
       await stopAll([...deployments.values()].flatMap(listProcesses), "SIGKILL");
     }

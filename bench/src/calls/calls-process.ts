@@ -2,8 +2,7 @@
  * A node or a client that makes calls. Arguments: the options of `createNode` or `connect`, the
  * port of its probes, the kind of machine, and the checkout whose build it runs.
  */
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
+import { importCore } from "../cluster/checkouts.js";
 import { type Round, runRound } from "../cluster/load.js";
 import { serveProbes } from "../cluster/serve-probes.js";
 import {
@@ -16,8 +15,7 @@ import {
 } from "./machines.js";
 
 const [json = "", port, kind, checkout = ""] = process.argv.slice(2);
-const built = pathToFileURL(join(checkout, "packages/core/dist/index.js"));
-const core: typeof import("@octopii/core") = await import(built.href);
+const core = await importCore(checkout);
 const options = JSON.parse(json);
 const { stateMachine, bind } =
   kind === "typed" ? createTypedMachine(core) : createHandWrittenMachine();

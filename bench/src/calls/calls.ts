@@ -1,18 +1,15 @@
-import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { baseline, checkout } from "../cluster/checkouts.js";
 import { readCpuMs, stopAll } from "../cluster/cluster.js";
 import { isSelected, readSettings } from "../cluster/settings.js";
+import { takeTurns } from "../cluster/take-turns.js";
 import { getTitle } from "../libraries/systems.js";
 import { createRow, expectNone, median, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
 import { type Contender, createHashicorp, createOctopii, type Load } from "./contenders.js";
 import { rowCount } from "./machines.js";
 
-/** V8 needs this many rounds to optimize the code that runs once for each batch. */
-const warmUpRounds = 8;
-const { rounds, roundMs } = readSettings({ rounds: 15, roundMs: 300 });
-const checkout = resolve(import.meta.dirname, "../../..");
-const { OCTOPII_BENCH_BASELINE: baseline, INIT_CWD: base = "." } = process.env;
+const settings = readSettings({ rounds: 15, roundMs: 300 });
 
 const loads: Record<string, Load> = {
   "follower/put-one-at-a-time": { machine: "typed", work: "put", from: "follower", inFlight: 1 },
@@ -49,7 +46,7 @@ async function compare(
   // Two clusters of one build differ too. The control shows by how much.
   if (baseline !== undefined)
     builds.push(
-      await createOctopii("baseline", resolve(base, baseline), machine, parent),
+      await createOctopii("baseline", baseline, machine, parent),
       await createOctopii("control", checkout, machine, parent),
     );
   const needsPeer = baseline === undefined && names.includes(peerLoad);
@@ -93,13 +90,7 @@ async function measure(contenders: readonly Contender[], name: string): Promise<
     await sleep(30);
     return { perSecond, cpuMicroseconds: ((readCpuMs(processes) - beforeMs) * 1_000) / successes };
   };
-  for (const contender of contenders) await run(contender, warmUpRounds * roundMs);
-  const results = contenders.map((): Awaited<ReturnType<typeof run>>[] => []);
-  for (let round = 0; round < rounds; round++)
-    for (let turn = 0; turn < contenders.length; turn++) {
-      const at = (round + turn) % contenders.length;
-      results[at]?.push(await run(contenders[at] as Contender, roundMs));
-    }
+  const results = await takeTurns({ contenders, measure: run }, settings);
   const costs = results.map((list, at) => {
     const microseconds = Math.round(median(list.map((result) => result.cpuMicroseconds)));
     return `${contenders[at]?.title} ${microseconds} µs`;

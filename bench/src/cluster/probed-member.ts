@@ -75,13 +75,14 @@ export async function createProbedCluster<Served extends Probes>(
   script: string,
   directory: string,
   ...args: string[]
-): Promise<{ members: ProbedMember<Served>[]; client: ProbedMember<Served> }> {
+): Promise<{ members: ProbedMember<Served>[]; client: ProbedMember<Served>; addresses: string[] }> {
   const { nodes, client } = await planCluster({ directory });
   const create = (options: object, home: string) =>
     createProbedProcess<Served>(script, options, home, ...args);
   return {
     members: await Promise.all(nodes.map((options) => create(options, options.directory))),
     client: await create(client, join(directory, "client")),
+    addresses: client.addresses,
   };
 }
 
@@ -98,8 +99,7 @@ export function findLeader<One extends Member & { call(name: "isLeader"): Promis
 }
 
 /** Waits until the members hardly use the CPU, so that no snapshot slows the next round. */
-export function waitUntilIdle(members: readonly Member[]): Promise<void> {
-  const windowMs = 200;
+export function waitUntilIdle(members: readonly Member[], windowMs = 200): Promise<void> {
   // V8's profiler takes about a tenth of a core in each of the three processes, even an idle one.
   const maxCores = process.env.OCTOPII_BENCH_PROFILES === undefined ? 0.25 : 0.6;
   return waitFor(async () => {

@@ -3,7 +3,8 @@ import { createRow, median, type Row } from "../row.js";
 import { readCpuMs } from "./cluster.js";
 import { type ContenderName, type Contenders, findTitle, withContenders } from "./contenders.js";
 import { createSmallPuts, type Load } from "./load.js";
-import { isContending, isSelected, readSettings, warmUpRounds } from "./settings.js";
+import { isContending, isSelected } from "./settings.js";
+import { takeTurns } from "./take-turns.js";
 
 /** A load on two clusters. Its figure is the latency with one call in flight, or else the rate. */
 interface Workload {
@@ -49,8 +50,6 @@ const workloads: readonly Workload[] = [
   { name: "transfer-one-at-a-time", load: createTransfers(1), ours: "embedded", peer: "postgres" },
 ];
 
-/** V8 has optimized the path of a single call after about this many. */
-const warmUpCalls = 5_000;
 /** Lets a cluster finish the work of its round before the other's starts. */
 const pauseMs = 200;
 
@@ -77,31 +76,24 @@ export async function benchCluster(): Promise<Row[]> {
 
 async function measure(workload: Workload, contenders: Contenders): Promise<Row> {
   const { load, ours, peer, goalRatio } = workload;
-  const { rounds, roundMs } = readSettings();
   const name = getRowName(workload);
   const isLatency = load.inFlight === 1;
-  for (const [who, contender] of contenders) {
-    let calls = 0;
-    do {
-      const warmUp = await contender.run({ ...load, durationMs: warmUpRounds * roundMs });
-      calls += warmUp.successes + warmUp.failures;
-    } while (isLatency && who === ours && calls < warmUpCalls);
-  }
-  const results = [...contenders].map(([who, contender]) => ({
+  const series = await takeTurns({
+    contenders: [...contenders.values()],
+    async measure({ members, run }, durationMs) {
+      const beforeMs = readCpuMs(members);
+      const { p50Ms, perSecond, successes } = await run({ ...load, durationMs });
+      const cpuMs = (readCpuMs(members) - beforeMs) / successes;
+      return { sample: isLatency ? p50Ms : perSecond, cpuMs };
+    },
+    settle: () => sleep(pauseMs),
+  });
+  const results = [...contenders].map(([who, contender], at) => ({
     who,
     contender,
-    samples: [] as number[],
-    cpuMs: [] as number[],
+    samples: series[at]?.map(({ sample }) => sample) ?? [],
+    cpuMs: series[at]?.map(({ cpuMs }) => cpuMs) ?? [],
   }));
-  for (let round = 0; round < rounds; round++) {
-    for (const { contender, samples, cpuMs } of results) {
-      await sleep(pauseMs);
-      const beforeMs = readCpuMs(contender.members);
-      const result = await contender.run({ ...load, durationMs: roundMs });
-      samples.push(isLatency ? result.p50Ms : result.perSecond);
-      cpuMs.push((readCpuMs(contender.members) - beforeMs) / result.successes);
-    }
-  }
   const costs = results
     .filter(({ contender }) => contender.members.length > 0)
     .map(({ who, cpuMs }) => `${who} ${median(cpuMs).toFixed(3)} ms`);

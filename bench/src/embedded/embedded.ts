@@ -1,5 +1,6 @@
 import { deepStrictEqual } from "node:assert";
-import { alternate, isSelected, readSettings } from "../cluster/settings.js";
+import { isSelected, readSettings } from "../cluster/settings.js";
+import { alternate } from "../cluster/take-turns.js";
 import type { Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
 import type { EngineName } from "../store/rows-store.js";

@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { createReadStream, statSync } from "node:fs";
 import type { Readable } from "node:stream";
-import { type RoundResult, runRound } from "../cluster/load.js";
+import { runRound } from "../cluster/load.js";
+import { time } from "../load/timing.js";
 
 /** The calls that both systems have. */
 export interface FileStore {
@@ -10,39 +11,91 @@ export interface FileStore {
   delete(name: string): Promise<unknown>;
 }
 
-/** `path` is the large file. A transfer returns its rate in MiB/s. */
+/** One turn's rate, in MiB or in calls per second. A failed call adds nothing to it. */
+export interface Sample {
+  readonly rate: number;
+  readonly failures: number;
+}
+
+/** `count` stored files of `bytes` each. */
+export interface FileSet {
+  readonly count: number;
+  readonly bytes: number;
+}
+
 export type FileProbes = {
-  putLarge(path: string): Promise<number>;
-  readLarge(path: string): Promise<number>;
+  /** Stores the files that the reads need. */
+  fill(set: FileSet): Promise<void>;
+  /** Opens the connection that `isDistant` selects. */
+  connectDistant(addresses: string[]): Promise<void>;
+  /** Streams the file at `path`. Returns MiB/s. */
+  putLarge(path: string): Promise<Sample>;
   deleteLarge(): Promise<unknown>;
-  putSmall(durationMs: number): Promise<RoundResult>;
+  /** Starts `downloads` reads at once. Returns MiB/s. */
+  download(load: { set: FileSet; downloads: number; isDistant?: boolean }): Promise<Sample>;
+  /** Puts new files, 32 at a time. Returns calls per second. */
+  putMany(load: { bytes: number; durationMs: number }): Promise<Sample>;
+  /** Reads files, 32 at a time. Returns calls per second. */
+  readMany(load: { set: FileSet; durationMs: number }): Promise<Sample>;
 };
 
 export const mebibyte: number = 1024 * 1024;
+const inFlight = 32;
 
-export async function measureRate(path: string, transfer: () => Promise<unknown>): Promise<number> {
-  const startedAt = performance.now();
-  await transfer();
-  return ((statSync(path).size / mebibyte) * 1_000) / (performance.now() - startedAt);
+const toRate = (bytes: number, ms: number): number => ((bytes / mebibyte) * 1_000) / ms;
+const getName = ({ bytes, count }: FileSet, index: number): string =>
+  `${count}-of-${bytes}/${index % count}`;
+
+/** Times a transfer of the file at `path`. */
+export async function measureSend(path: string, send: () => Promise<unknown>): Promise<Sample> {
+  return { rate: toRate(statSync(path).size, await time(send)), failures: 0 };
 }
 
-export function createFileProbes(store: FileStore): FileProbes {
-  const small = randomBytes(4_096);
+async function read(store: FileStore, set: FileSet, index: number): Promise<true> {
+  let left = set.bytes;
+  for await (const chunk of await store.open(getName(set, index))) left -= chunk.length;
+  if (left !== 0) throw new Error(`The read lacks ${left} bytes.`);
+  return true;
+}
+
+async function measureCalls(
+  durationMs: number,
+  send: (index: number) => Promise<unknown>,
+): Promise<Sample> {
+  const { perSecond, failures } = await runRound({ inFlight, durationMs }, send);
+  return { rate: perSecond, failures };
+}
+
+/** @param connect - Opens another connection to the same store. */
+export function createFileProbes(
+  store: FileStore,
+  connect: (addresses: string[]) => Promise<FileStore>,
+): FileProbes {
+  let distant: FileStore | undefined;
   return {
+    async fill(set) {
+      for (let index = 0; index < set.count; index++)
+        await store.put(getName(set, index), randomBytes(set.bytes));
+    },
+    async connectDistant(addresses) {
+      distant = await connect(addresses);
+    },
     putLarge: (path) =>
-      measureRate(path, () =>
+      measureSend(path, () =>
         store.put("large", createReadStream(path, { highWaterMark: mebibyte })),
       ),
-    readLarge: (path) =>
-      measureRate(path, async () => {
-        let left = statSync(path).size;
-        for await (const chunk of await store.open("large")) left -= chunk.length;
-        if (left !== 0) throw new Error(`The read lacks ${left} bytes.`);
-      }),
     deleteLarge: () => store.delete("large"),
-    putSmall: (durationMs) =>
-      runRound({ inFlight: 32, durationMs }, (index) =>
-        store.put(`small/${process.pid}/${index}`, small),
-      ),
+    async download({ set, downloads, isDistant }) {
+      const source = isDistant ? (distant as FileStore) : store;
+      // In a round without a duration, each caller makes one call.
+      const round = { inFlight: downloads, durationMs: 0 };
+      const { perSecond, failures } = await runRound(round, (index) => read(source, set, index));
+      return { rate: (perSecond * set.bytes) / mebibyte, failures };
+    },
+    putMany({ bytes, durationMs }) {
+      const content = randomBytes(bytes);
+      return measureCalls(durationMs, (index) => store.put(`new/${process.pid}/${index}`, content));
+    },
+    readMany: ({ set, durationMs }) => measureCalls(durationMs, (index) => read(store, set, index)),
   };
 }

@@ -1,17 +1,20 @@
 /**
- * A node or a client. Arguments: the options of `createNode` or `connect`, and its probes' port.
+ * A node or a client. Arguments: the options of `createNode` or `connect`, the port of its probes,
+ * and the checkout whose build it runs.
  */
-import { connect, createNode, keyValueStore, type Node } from "@octopii/core";
+import type { Node } from "@octopii/core";
+import { importCore } from "../cluster/checkouts.js";
 import { serveProbes } from "../cluster/serve-probes.js";
-import { createFileProbes, type FileProbes, measureRate } from "./file-probes.js";
+import { createFileProbes, type FileProbes, measureSend, type Sample } from "./file-probes.js";
 
 export type NodeProbes = FileProbes & {
   isLeader(): boolean;
   /** Sends the large file to one other member over the lane. */
-  shipLarge(path: string): Promise<number>;
+  shipLarge(path: string): Promise<Sample>;
 };
 
-const [json = "", port] = process.argv.slice(2);
+const [json = "", port, checkout = ""] = process.argv.slice(2);
+const { connect, createNode, keyValueStore } = await importCore(checkout);
 const options = JSON.parse(json);
 
 async function startNode(): Promise<Node> {
@@ -28,8 +31,8 @@ const node = "addresses" in options ? null : await startNode();
 const { files } = node ?? (await connect(options));
 
 serveProbes(Number(port), {
-  ...createFileProbes(files),
+  ...createFileProbes(files, async (addresses) => (await connect({ ...options, addresses })).files),
   isLeader: () => node?.isLeader ?? false,
   shipLarge: (path) =>
-    measureRate(path, () => (node as Node).shippingLane.sendFile((options.id % 3) + 1, path)),
+    measureSend(path, () => (node as Node).shippingLane.sendFile((options.id % 3) + 1, path)),
 } satisfies NodeProbes);

@@ -1,122 +1,163 @@
 import { randomBytes } from "node:crypto";
-import { appendFileSync, rmSync } from "node:fs";
+import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Member, readCpuMs } from "../cluster/cluster.js";
-import {
-  createProbedCluster,
-  createProbedProcess,
-  findLeader,
-  type ProbedMember,
-  waitUntilIdle,
-} from "../cluster/probed-member.js";
-import { isSelected, readSettings, repeat } from "../cluster/settings.js";
+import { readCpuMs, stopAll } from "../cluster/cluster.js";
+import { createProbedProcess, waitUntilIdle } from "../cluster/probed-member.js";
+import { isContending, isSelected, readSettings } from "../cluster/settings.js";
+import { runRounds, warmUp } from "../cluster/take-turns.js";
 import { createRow, expectNone, median, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
+import { type Contender, createContenders, type Role } from "./contenders.js";
+import type { RelayOptions, RelayProbes } from "./delay-relay.js";
 import { mebibyte } from "./file-probes.js";
-import type { NodeProbes } from "./files-process.js";
-import { createNatsCluster, natsTitle } from "./nats-cluster.js";
+import { natsTitle } from "./nats-cluster.js";
+import { laneWorkload, largeMebibytes, type Workload, workloads } from "./workloads.js";
 
-type Caller = ProbedMember<NodeProbes>;
+/** One contender's part in each round of a workload. */
+interface Turn {
+  readonly contender: Contender;
+  readonly role: Role;
+  readonly workload: Workload;
+}
 
-const fileMebibytes = 128;
+const settings = readSettings({ rounds: 7, roundMs: 500 });
+const idleWindowMs = 100;
+const laneRow = `files/leader/${laneWorkload.name}`;
 
-/** Each row's name, its measurement, the peer's, and the goal for their ratio. */
-const comparisons = [
-  ["client/large-put", "client/large-put", "nats/large-put", 2],
-  ["client/large-read", "client/large-read", "nats/large-read", 2],
-  ["client/small-puts", "client/small-puts", "nats/small-puts", 1],
-  ["leader/large-put", "leader/large-put", "nats/large-put"],
-  ["leader/large-read", "leader/large-read", "nats/large-read"],
-  ["leader/small-puts", "leader/small-puts", "nats/small-puts"],
-  ["follower/large-put", "follower/large-put", "nats/large-put"],
-  ["follower/small-puts", "follower/small-puts", "nats/small-puts"],
-  ["leader/large-put-vs-lane", "leader/large-put", "leader/large-lane", 0.5],
-] as const;
+const getRowName = (role: Role, { name }: Workload): string => `files/${role}/${name}`;
+const listRoles = (workload: Workload): Role[] =>
+  (Object.keys(workload.goals) as Role[]).filter((role) => isSelected(getRowName(role, workload)));
 
 /** Compares replicated files with the object store of NATS, and with the bare shipping lane. */
 export function benchFiles(): Promise<Row[]> {
+  const selected = workloads.filter((workload) => listRoles(workload).length > 0);
+  if (selected.length === 0)
+    throw new RangeError("OCTOPII_BENCH_WORKLOADS matches no row. See bench/README.md for names.");
   return withDirectory(async (directory) => {
-    const { members, client } = await createProbedCluster<NodeProbes>(
-      "../files/files-process.ts",
-      directory,
+    const contenders = await createContenders(directory);
+    const relay = await createProbedProcess<RelayProbes>(
+      "../files/delay-relay.ts",
+      { roundTripMs: 50 } satisfies RelayOptions,
+      join(directory, "relay"),
     );
-    const processes: Member[] = [...members, client];
-    const nats = await createNatsCluster(directory);
-    const peer =
-      nats &&
-      (await createProbedProcess<NodeProbes>(
-        "../files/nats-client.ts",
-        nats.clientOptions,
-        join(directory, "nats-client"),
-      ));
-    if (nats && peer) processes.push(...nats.servers, peer);
+    const processes = [relay, ...contenders.flatMap((contender) => contender.processes)];
     try {
-      for (const one of processes) one.start();
-      const leader = await findLeader([...members, client, ...(peer ? [peer] : [])]);
-      const follower = members.find((member) => member !== leader) as Caller;
-      const callers = { client, ...(peer && { nats: peer }), leader, follower };
-      const samples = await measure(callers, processes, directory);
-      return comparisons.flatMap(([name, ours, theirs, goalRatio]) => {
-        if (samples[ours] === undefined) return [];
-        const peerName = theirs.startsWith("nats") ? natsTitle : "the lane to one member";
-        return createRow({
-          name: `files/${name}`,
-          unit: name.includes("large") ? "MiB/s" : "1/s",
-          better: "more",
-          samples: samples[ours],
-          peer: { name: peerName, samples: samples[theirs] ?? [] },
-          ...(goalRatio && { goalRatio }),
-        });
-      });
+      relay.start();
+      const path = join(directory, "large");
+      for (let left = largeMebibytes; left > 0; left--)
+        appendFileSync(path, randomBytes(mebibyte), { flush: left === 1 });
+      await relay.waitUntilServing();
+      for (const { name, client, addresses, findCaller, processes } of contenders) {
+        console.error(`files: filling ${name}`);
+        for (const one of processes) one.start();
+        await client.waitUntilServing();
+        await findCaller("leader");
+        for (const { set, isDistant } of selected) {
+          if (set) await client.call("fill", set);
+          if (isDistant) await client.call("connectDistant", await relay.call("relay", addresses));
+        }
+        await waitUntilIdle(processes);
+      }
+      return await compare(selected, contenders, path);
     } finally {
-      await Promise.all(processes.map((one) => one.stop("SIGTERM")));
+      await stopAll(processes, "SIGTERM");
     }
   });
 }
 
-/** Returns the rates of each measurement. Every round gives each caller a turn. */
-async function measure(
-  callers: Readonly<Record<string, Caller>>,
-  processes: readonly Member[],
-  directory: string,
-): Promise<Record<string, number[]>> {
-  const path = join(directory, "large");
-  for (let left = fileMebibytes; left > 0; left--)
-    appendFileSync(path, randomBytes(mebibyte), { flush: left === 1 });
-  const rounds = await repeat(readSettings(), async (durationMs) => {
-    const results = new Map<string, { rate: number; cpuMs: number }>();
-    const record = async (name: string, run: () => Promise<number>): Promise<void> => {
-      await waitUntilIdle(processes);
-      const beforeMs = readCpuMs(processes);
-      const rate = await run();
-      // A put returns before the third copy is complete, which must not slow the next turn down.
-      await waitUntilIdle(processes);
-      results.set(name, { rate, cpuMs: readCpuMs(processes) - beforeMs });
-    };
-    for (const [who, caller] of Object.entries(callers)) {
-      if (isSelected(`${who}/large`)) {
-        await record(`${who}/large-put`, () => caller.call("putLarge", path));
-        await record(`${who}/large-read`, () => caller.call("readLarge", path));
-        await caller.call("deleteLarge");
-        if (who === "leader")
-          await record("leader/large-lane", () => caller.call("shipLarge", path));
-        for (const id of [1, 2, 3]) rmSync(join(directory, `node-${id}.copy`), { force: true });
-      }
-      if (isSelected(`${who}/small`))
-        await record(`${who}/small-puts`, async () => {
-          const { failures, perSecond } = await caller.call("putSmall", durationMs);
-          expectNone(failures, `small puts failed for ${who}`);
-          return perSecond;
-        });
-    }
-    return results;
-  });
-  const samples: Record<string, number[]> = {};
-  for (const name of rounds[0]?.keys() ?? []) {
-    const results = rounds.flatMap((round) => round.get(name) ?? []);
-    samples[name] = results.map(({ rate }) => rate);
-    const cpuMs = Math.round(median(results.map((result) => result.cpuMs)));
-    console.error(`files: ${name}, CPU time of all processes per round: ${cpuMs} ms`);
+async function compare(
+  selected: readonly Workload[],
+  contenders: readonly Contender[],
+  path: string,
+): Promise<Row[]> {
+  const measure = (turn: Turn, durationMs: number) => measureTurn(turn, durationMs, path);
+  // The workloads share most of their code, and the roles their processes. Each contender's warm-up
+  // is therefore divided among the workloads, and all of it precedes the first round.
+  for (const workload of selected) {
+    console.error(`files: warming up ${workload.name}`);
+    const role = listRoles(workload)[0] as Role;
+    const turns = contenders.map((contender) => ({ contender, role, workload }));
+    const warmUpMs = settings.warmUpMs / (workload.isBatched ? 1 : selected.length);
+    await warmUp({ contenders: turns, measure, settle }, { ...settings, warmUpMs });
   }
-  return samples;
+  const rows: Row[] = [];
+  for (const workload of selected) {
+    const turns = listTurns(workload, contenders);
+    const series = await runRounds({ contenders: turns, measure, settle }, settings);
+    const rates = new Map<Turn, number[]>();
+    for (const [at, turn] of turns.entries()) {
+      const results = series[at] ?? [];
+      rates.set(
+        turn,
+        results.map(({ rate }) => rate),
+      );
+      const cpuMs = Math.round(median(results.map((result) => result.cpuMs)));
+      console.error(`files: ${describe(turn)}, CPU time of all processes per round: ${cpuMs} ms`);
+    }
+    rows.push(...listRoles(workload).flatMap((role) => createRows(workload, role, rates)));
+  }
+  return rows;
+}
+
+const describe = ({ contender, role, workload }: Turn): string =>
+  `${role}/${workload.name} of ${contender.name}`;
+
+function listTurns(workload: Workload, contenders: readonly Contender[]): Turn[] {
+  const roles = listRoles(workload);
+  const turns = contenders.flatMap((contender): Turn[] => {
+    if (contender.name === "nats") return [{ contender, role: "client", workload }];
+    // To save time, the control skips the rows of a node that have no goal.
+    return roles
+      .filter((role) => contender.name !== "control" || role === "client" || workload.goals[role])
+      .map((role) => ({ contender, role, workload }));
+  });
+  if (workload.name === "large-put" && roles.includes("leader") && isSelected(laneRow))
+    turns.push({ contender: contenders[0] as Contender, role: "leader", workload: laneWorkload });
+  return turns;
+}
+
+async function measureTurn(turn: Turn, durationMs: number, path: string) {
+  const { contender, role, workload } = turn;
+  const caller = await contender.findCaller(role);
+  const beforeMs = readCpuMs(contender.processes);
+  const { rate, failures } = await workload.run(caller, { durationMs, path });
+  // A peer's failures would flatter this build, so they fail the run too. An older build may have
+  // known faults.
+  if (contender.name !== "baseline") expectNone(failures, `calls failed in ${describe(turn)}`);
+  else if (failures > 0) console.error(`files: ${failures} calls failed in ${describe(turn)}`);
+  return { rate, cpuMs: readCpuMs(contender.processes) - beforeMs };
+}
+
+/** A put returns before the third copy is complete, which must not slow the next turn down. */
+async function settle({ contender, workload }: Turn): Promise<void> {
+  await waitUntilIdle(contender.processes, idleWindowMs);
+  if (workload.cleanUp === undefined) return;
+  await workload.cleanUp(contender);
+  await waitUntilIdle(contender.processes, idleWindowMs);
+}
+
+/** Returns a row against NATS, and one against each other contender that had a turn. */
+function createRows(workload: Workload, role: Role, rates: ReadonlyMap<Turn, number[]>): Row[] {
+  const find = (name: Contender["name"], from = role, work = workload): number[] | undefined =>
+    [...rates].find(
+      ([turn]) => turn.contender.name === name && turn.role === from && turn.workload === work,
+    )?.[1];
+  const name = getRowName(role, workload);
+  const samples = find("this build") ?? [];
+  const figure = { name, unit: workload.unit, better: "more", samples } as const;
+  const nats = { name: natsTitle, samples: find("nats", "client") ?? [] };
+  const goalRatio = workload.goals[role] ?? undefined;
+  const rows = [createRow(isContending("nats") ? { ...figure, peer: nats, goalRatio } : figure)];
+  for (const other of ["control", "baseline"] as const) {
+    const theirs = find(other);
+    if (theirs === undefined) continue;
+    const peer = { name: other, samples: theirs };
+    rows.push(createRow({ ...figure, name: `${name}-vs-${other}`, peer }));
+  }
+  const lane = find("this build", role, laneWorkload);
+  if (lane !== undefined) {
+    const peer = { name: "the lane to one member", samples: lane };
+    rows.push(createRow({ ...figure, name: laneRow, peer, goalRatio: 0.5 }));
+  }
+  return rows;
 }

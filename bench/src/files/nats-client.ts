@@ -2,31 +2,38 @@
 import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ObjectStore, Objm, setSha256Backend } from "@nats-io/obj";
-import { connect } from "@nats-io/transport-node";
+import { type ConnectionOptions, connect } from "@nats-io/transport-node";
 import { serveProbes } from "../cluster/serve-probes.js";
-import { createFileProbes } from "./file-probes.js";
+import { createFileProbes, type FileStore } from "./file-probes.js";
 
 const [json = "", port] = process.argv.slice(2);
 setSha256Backend("native");
-const connection = await connect({ ...JSON.parse(json), waitOnFirstConnect: true });
-let created: ObjectStore | null = null;
-// This fails until the servers have elected a leader.
-while (created === null)
-  created = await new Objm(connection)
-    .create("bench", { replicas: 3 })
-    .catch(() => sleep(100, null));
-const bucket = created;
 // The client waits for each chunk, so the default of 128 KiB would be slower.
 const options = { max_chunk_size: 1_000_000 };
 
-serveProbes(Number(port), {
-  isLeader: () => false,
-  ...createFileProbes({
+async function openStore(changes: ConnectionOptions = {}): Promise<FileStore> {
+  const connection = await connect({ ...JSON.parse(json), ...changes, waitOnFirstConnect: true });
+  let created: ObjectStore | null = null;
+  // This fails until the servers have elected a leader.
+  while (created === null)
+    created = await new Objm(connection)
+      .create("bench", { replicas: 3 })
+      .catch(() => sleep(100, null));
+  const bucket = created;
+  return {
     put: (name, source) =>
       source instanceof Readable
         ? bucket.put({ name, options }, Readable.toWeb(source))
-        : bucket.putBlob({ name }, source),
+        : bucket.putBlob({ name, options }, source),
     open: async (name) => (await bucket.get(name))?.data ?? Readable.from([]),
     delete: (name) => bucket.delete(name),
-  }),
+  };
+}
+
+serveProbes(Number(port), {
+  isLeader: () => false,
+  // The servers advertise their own addresses, with which a reconnect would bypass the relay.
+  ...createFileProbes(await openStore(), (servers) =>
+    openStore({ servers, ignoreClusterUpdates: true }),
+  ),
 });

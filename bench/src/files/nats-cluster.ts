@@ -10,7 +10,7 @@ export const natsTitle = "NATS 2.15.4 object store";
 /** Returns three servers that have not started, and their client's options. Null without Go. */
 export async function createNatsCluster(
   directory: string,
-): Promise<{ servers: Member[]; clientOptions: object } | null> {
+): Promise<{ servers: Member[]; clientOptions: { servers: string[] } } | null> {
   const program = findGoPeer("nats", "nats-server", "github.com/nats-io/nats-server/v2");
   if (program === null) return null;
   writeSelfSignedCertificate(directory, [loopback.ip]);

@@ -2,7 +2,8 @@ import { readFileSync } from "node:fs";
 import { findPackageJSON } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import { findTitle } from "../cluster/contenders.js";
-import { isContending, isSelected, readSettings, repeat } from "../cluster/settings.js";
+import { isContending, isSelected } from "../cluster/settings.js";
+import { takeTurns } from "../cluster/take-turns.js";
 import { sendInBatches } from "../load/timing.js";
 import { createRow, median, type Row } from "../row.js";
 import { readSize, withDirectory } from "../store/cluster.js";
@@ -33,12 +34,8 @@ export function benchJobs(): Promise<Row[]> {
     const rows: Row[] = [];
     for (const { measure, ...figure } of workloads.filter(({ name }) => isSelected(name))) {
       console.error(`jobs: ${figure.name}`);
-      const rounds = await repeat(readSettings(), async (durationMs) => {
-        const figures = [];
-        for (const system of systems) figures.push(await measure(system, durationMs));
-        return figures;
-      });
-      const getSamples = (position: number) => rounds.flatMap((round) => round[position] ?? []);
+      const series = await takeTurns({ contenders: systems, measure });
+      const getSamples = (position: number) => series[position] ?? [];
       const ours = { ...figure, name: `jobs/${figure.name}`, samples: getSamples(0) };
       if (chosen.length === 0) rows.push(createRow(ours));
       for (const one of chosen) {

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { stopAll } from "../cluster/cluster.js";
 import { findLeader, waitUntilIdle } from "../cluster/probed-member.js";
 import { isSelected, readSettings } from "../cluster/settings.js";
+import { takeTurns } from "../cluster/take-turns.js";
 import { createRow, type Row } from "../row.js";
 import { readSize, withDirectory } from "../store/cluster.js";
 import { createMembers, getTitle, type MapMember, type System } from "./systems.js";
@@ -21,7 +22,7 @@ interface Contender {
   failures: number;
 }
 
-const { rounds, roundMs } = readSettings({ roundMs: 1_500 });
+const settings = readSettings({ roundMs: 1_500 });
 const mostKeys = readSize("OCTOPII_BENCH_ROWS", 1_000_000);
 const keys = Math.ceil(mostKeys / 10);
 const small: System = { name: "typed", keys: 100 };
@@ -90,22 +91,14 @@ async function measure(
     const leader = await findLeader(contender.members);
     const result = await leader.call("run", { keys: contender.system.keys, inFlight, durationMs });
     contender.failures += result.failures;
-    await waitUntilIdle(contender.members);
     return inFlight === 1 ? result.p50Ms : result.perSecond;
   };
-  for (const contender of contenders) {
-    console.error(`libraries: warming up ${getTitle(contender.system)}, ${inFlight} in flight`);
-    await run(contender, 2 * roundMs);
-  }
-  const samples = new Map(contenders.map(({ system }) => [system, [] as number[]]));
-  for (let round = 0; round < rounds; round++) {
-    const first = round % contenders.length;
-    for (const contender of [...contenders.slice(first), ...contenders.slice(0, first)]) {
-      const sample = await run(contender, roundMs);
-      samples.get(contender.system)?.push(sample);
-    }
-  }
-  return samples;
+  console.error(`libraries: ${inFlight} in flight`);
+  const samples = await takeTurns(
+    { contenders, measure: run, settle: ({ members }) => waitUntilIdle(members) },
+    settings,
+  );
+  return new Map(contenders.map(({ system }, at) => [system, samples[at] ?? []]));
 }
 
 function createSpeedRow(

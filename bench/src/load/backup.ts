@@ -1,11 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isSelected, readSettings } from "../cluster/settings.js";
+import { takeTurns } from "../cluster/take-turns.js";
 import { createRow, type Row } from "../row.js";
 import { type LoadCluster, withLoadCluster } from "./load-cluster.js";
 import { time, waitFor } from "./timing.js";
 
 /** Rounds differ by more than a backup costs, so the ratio needs many. Each outlasts an upload. */
-const { rounds, roundMs } = readSettings({ rounds: 9, roundMs: 4_000 });
+const settings = readSettings({ rounds: 9, roundMs: 4_000 });
 const callsInFlight = 256;
 const keyCount = 10_000;
 
@@ -16,8 +17,8 @@ async function waitForBackup({ nodes: [leader] }: LoadCluster): Promise<void> {
 }
 
 /** Returns the writes per second. */
-async function measureWrites({ client }: LoadCluster): Promise<number> {
-  const endAt = performance.now() + roundMs;
+async function measureWrites({ client }: LoadCluster, durationMs: number): Promise<number> {
+  const endAt = performance.now() + durationMs;
   let count = 0;
   const write = async (): Promise<void> => {
     while (performance.now() < endAt) await client.commands.put([count++ % keyCount]);
@@ -27,22 +28,23 @@ async function measureWrites({ client }: LoadCluster): Promise<number> {
 }
 
 async function compare(backedUp: LoadCluster, plain: LoadCluster): Promise<Row> {
-  const samples = { backedUp: [] as number[], plain: [] as number[] };
-  // The first round warms both clusters up.
-  for (let round = 0; round <= rounds; round++) {
-    console.error(`backup: round ${round} of ${rounds}`);
-    samples.backedUp.push(await measureWrites(backedUp));
-    const pauseMs = await time(() => waitForBackup(backedUp));
-    samples.plain.push(await measureWrites(plain));
-    // A cluster goes on compacting after its round, so both get the same pause.
-    await sleep(pauseMs);
+  console.error("backup: write throughput");
+  let pauseMs = 0;
+  // A cluster goes on compacting after its round, so both get the same pause.
+  async function settle(cluster: LoadCluster): Promise<void> {
+    if (cluster === backedUp) pauseMs = await time(() => waitForBackup(backedUp));
+    else await sleep(pauseMs);
   }
+  const [samples = [], plainSamples = []] = await takeTurns(
+    { contenders: [backedUp, plain], measure: measureWrites, settle },
+    settings,
+  );
   return createRow({
     name: "backup/write-throughput",
     unit: "writes/s",
     better: "more",
-    samples: samples.backedUp.slice(1),
-    peer: { name: "without a backup", samples: samples.plain.slice(1) },
+    samples,
+    peer: { name: "without a backup", samples: plainSamples },
     goalRatio: 0.9,
   });
 }

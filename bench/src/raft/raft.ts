@@ -1,4 +1,4 @@
-import { alternate } from "../cluster/settings.js";
+import { alternate } from "../cluster/take-turns.js";
 import { buildRustPeer } from "../peers/rust-peer.js";
 import type { Row } from "../row.js";
 import { openGroup, proposalsPerSecond } from "./group.js";

@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { nextMessage } from "../cluster/cluster.js";
-import { alternate, readSettings } from "../cluster/settings.js";
+import { readSettings } from "../cluster/settings.js";
+import { alternate } from "../cluster/take-turns.js";
 import { median, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
 import type { BenchClient } from "./contender.js";

@@ -1,4 +1,7 @@
-/** One side of a transfer. The parent sends a {@link Job} and gets a {@link Report}. */
+/**
+ * One side of the lane. The parent sends a {@link Setup}, and then a path for each transfer, which
+ * ends with a {@link Report}.
+ */
 import { once } from "node:events";
 import { statSync } from "node:fs";
 import { identifyForCluster } from "@octopii/certificates";
@@ -6,10 +9,9 @@ import type { TlsCredentials } from "@octopii/interfaces";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { createTcpTransport } from "@octopii/transport-tcp";
 
-/** Sends `path` to `address`. Without an address, reports its own and receives into `path`. */
-export interface Job {
+/** Connects to `address`. Without an address, reports its own and receives. */
+export interface Setup {
   readonly credentials: TlsCredentials;
-  readonly path: string;
   readonly address?: string;
 }
 
@@ -20,9 +22,9 @@ export interface Report {
   readonly extraBytes: number;
 }
 
-const [job] = (await once(process, "message")) as [Job];
+const [setup] = (await once(process, "message")) as [Setup];
 const identify = identifyForCluster({ cluster: "bench" });
-const transport = createTcpTransport({ credentials: job.credentials, identify });
+const transport = createTcpTransport({ credentials: setup.credentials, identify });
 const lane = createShippingLane();
 process.once("disconnect", () => process.exit());
 
@@ -41,10 +43,16 @@ async function measure(transfer: () => Promise<unknown>): Promise<void> {
   } satisfies Report);
 }
 
-if (job.address === undefined) {
+if (setup.address === undefined) {
+  let target = "";
   let offers = 0;
+  process.on("message", (path: string) => {
+    target = path;
+    offers = 0;
+    process.send?.("ready");
+  });
   lane.onOffer = async (offer) => {
-    const save = () => offer.saveTo(job.path, { recursive: true });
+    const save = () => offer.saveTo(target, { recursive: true });
     offers += 1;
     // The sender times a directory, so the receiver reports just the first batch.
     await (offers === 1 ? measure(save) : save());
@@ -55,7 +63,10 @@ if (job.address === undefined) {
   });
   process.send?.(address);
 } else {
-  const connection = await transport.connect(job.address);
-  const send = statSync(job.path).isDirectory() ? "sendDirectory" : "sendFile";
-  await measure(() => lane[send](connection, job.path));
+  const connection = await transport.connect(setup.address);
+  process.on("message", (path: string) => {
+    const send = statSync(path).isDirectory() ? "sendDirectory" : "sendFile";
+    void measure(() => lane[send](connection, path));
+  });
+  process.send?.("ready");
 }

@@ -1,18 +1,19 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { nextMessage } from "../cluster/cluster.js";
-import { isSelected, readSettings } from "../cluster/settings.js";
+import { isSelected } from "../cluster/settings.js";
+import { takeTurns } from "../cluster/take-turns.js";
 import { createRow, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
 import { createIdentities, type Identities } from "../transport/credentials.js";
-import type { Job, Report } from "./lane-process.js";
+import type { Report, Setup } from "./lane-process.js";
 import { type Rsync, startRsync } from "./rsync.js";
 
 const mebibyte = 1024 * 1024;
 const fileMebibytes = 256;
-const { rounds } = readSettings();
 const rsyncName = "rsync --fsync over SSH";
 
 /** Sends files between two processes over TCP, alternating with rsync over SSH. */
@@ -47,13 +48,17 @@ async function measureSmallFiles(
     mkdirSync(join(from, `${file % 30}`), { recursive: true });
     writeFileSync(join(from, `${file % 30}`, `${file}`), randomBytes(4_096), { flush: true });
   }
-  const samples: number[] = [];
-  const peer = { name: rsyncName, samples: [] as number[] };
-  for (let round = 1; round <= rounds; round += 1) {
-    // Each copy has its own target, so that no round pays for the removal of another's files.
-    samples.push((await transfer(identities, from, `${from}-lane-${round}`)).durationMs);
-    if (rsync) peer.samples.push(await rsync.copy(`${from}/`, `${from}-rsync-${round}`, ["-rpt"]));
-  }
+  // Each copy has its own target, so that no round pays for the removal of another's files.
+  let copies = 0;
+  const [samples = [], theirs = []] = await withLane(identities, (send) => {
+    const ours = async (to: string) => (await send(from, to)).durationMs;
+    const other = rsync && ((to: string) => rsync.copy(`${from}/`, to, ["-rpt"]));
+    return takeTurns({
+      contenders: other ? [ours, other] : [ours],
+      measure: (copy) => copy(`${from}-copy-${copies++}`),
+    });
+  });
+  const peer = { name: rsyncName, samples: theirs };
   const name = "shipping-lane/small-files";
   // The goal allows more time than rsync's, because Node.js cannot sync many files with one call.
   return [createRow({ name, unit: "ms", better: "less", samples, peer, goalRatio: 1.3 })];
@@ -69,43 +74,63 @@ async function measureLargeFile(
   const to = `${from}-copy`;
   const toSpeed = (durationMs: number): number => (fileMebibytes * 1_000) / durationMs;
   const reports: Report[] = [];
-  const peer = { name: rsyncName, samples: [] as number[] };
-  while (reports.length < rounds) {
-    reports.push(await transfer(identities, from, to));
-    rmSync(to);
-    if (rsync) peer.samples.push(toSpeed(await rsync.copy(from, to)));
-    rmSync(to, { force: true });
-  }
+  const [samples = [], theirs = []] = await withLane(identities, (send) => {
+    const ours = async (): Promise<number> => {
+      const report = await send(from, to);
+      reports.push(report);
+      return report.durationMs;
+    };
+    return takeTurns({
+      contenders: rsync ? [ours, () => rsync.copy(from, to)] : [ours],
+      measure: async (copy) => toSpeed(await copy()),
+      settle: () => rm(to),
+    });
+  });
   return [
     createRow({
       name: "shipping-lane/large-file",
       unit: "MiB/s",
       better: "more",
-      samples: reports.map(({ durationMs }) => toSpeed(durationMs)),
-      peer,
-      goalRatio: 1,
+      samples,
+      peer: { name: rsyncName, samples: theirs },
+      goalRatio: 1.2,
     }),
     createRow({
       name: "shipping-lane/large-file-extra-memory",
       unit: "MiB",
       better: "less",
-      samples: reports.map(({ extraBytes }) => extraBytes / mebibyte),
+      // A later transfer reuses the memory of the first, so it would show too little.
+      samples: reports.slice(0, 1).map(({ extraBytes }) => extraBytes / mebibyte),
       goal: 64,
     }),
   ];
 }
 
-/** Returns the larger of the sender's and the receiver's figures. */
-async function transfer({ client, server }: Identities, from: string, to: string): Promise<Report> {
+/** Sends `from` to `to`. Returns the larger of the sender's and the receiver's figures. */
+type Send = (from: string, to: string) => Promise<Report>;
+
+/** Starts a sender and a receiver, which serve all transfers of `run`. */
+async function withLane<Result>(
+  { client, server }: Identities,
+  run: (send: Send) => Promise<Result>,
+): Promise<Result> {
   const start = (): ChildProcess => fork(new URL("./lane-process.ts", import.meta.url));
   const [sender, receiver] = [start(), start()];
+  // Each call of `nextMessage` adds a listener for the exit.
+  for (const child of [sender, receiver]) child.setMaxListeners(0);
   try {
-    receiver.send({ credentials: server, path: to } satisfies Job);
+    receiver.send({ credentials: server } satisfies Setup);
     const address = await nextMessage<string>(receiver);
-    sender.send({ credentials: client, path: from, address } satisfies Job);
-    const reports = await Promise.all([sender, receiver].map(nextMessage<Report>));
-    const getLarger = (key: keyof Report) => Math.max(...reports.map((report) => report[key]));
-    return { durationMs: getLarger("durationMs"), extraBytes: getLarger("extraBytes") };
+    sender.send({ credentials: client, address } satisfies Setup);
+    await nextMessage(sender);
+    return await run(async (from, to) => {
+      receiver.send(to);
+      await nextMessage(receiver);
+      sender.send(from);
+      const reports = await Promise.all([sender, receiver].map(nextMessage<Report>));
+      const getLarger = (key: keyof Report) => Math.max(...reports.map((report) => report[key]));
+      return { durationMs: getLarger("durationMs"), extraBytes: getLarger("extraBytes") };
+    });
   } finally {
     for (const child of [sender, receiver]) if (child.connected) child.disconnect();
   }

@@ -1,7 +1,8 @@
 import { findTitle } from "../cluster/contenders.js";
 import { startPostgres } from "../cluster/databases/postgres-cluster.js";
 import { runRound } from "../cluster/load.js";
-import { isContending, isSelected, readSettings, repeat } from "../cluster/settings.js";
+import { isContending, isSelected } from "../cluster/settings.js";
+import { takeTurns } from "../cluster/take-turns.js";
 import { createRow, type Row } from "../row.js";
 import { withDirectory } from "../store/cluster.js";
 import type { EngineName } from "../store/rows-store.js";
@@ -48,12 +49,11 @@ async function compareWithPostgres(client: Users): Promise<Row[]> {
       const postgres = servers && (await fillPostgres(servers.pool));
       const rows: Row[] = [];
       for (const [name, createSend, inFlight, goal] of loads) {
-        const rounds = await repeat(readSettings(), async (durationMs) => ({
-          ours: await runRound({ inFlight, durationMs }, createSend(store)),
-          theirs: postgres && (await runRound({ inFlight, durationMs }, createSend(postgres))),
-        }));
-        const samples = rounds.map(({ ours }) => ours.perSecond);
-        const theirs = rounds.flatMap((round) => round.theirs?.perSecond ?? []);
+        const [samples = [], theirs = []] = await takeTurns({
+          contenders: postgres ? [store, postgres] : [store],
+          measure: async (system, durationMs) =>
+            (await runRound({ inFlight, durationMs }, createSend(system))).perSecond,
+        });
         const peer = { name: title ?? "PostgreSQL", samples: theirs };
         const comparison = isContending("postgres") && { peer, ...goal };
         rows.push(createRow({ name, unit: "calls/s", better: "more", samples, ...comparison }));

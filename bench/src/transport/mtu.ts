@@ -1,7 +1,7 @@
 /** Measures QUIC at the MTUs of real links. It changes loopback, so start it with `runIsolated`. */
 import { execFileSync } from "node:child_process";
 import { networkInterfaces } from "node:os";
-import { readSettings, repeat } from "../cluster/settings.js";
+import { takeTurns } from "../cluster/take-turns.js";
 import { createRow, type Row } from "../row.js";
 import { createIdentities } from "./credentials.js";
 import { measureBulk } from "./transport.js";
@@ -15,16 +15,15 @@ async function measureMtu(mtu: number, goalRatio: number): Promise<Row[]> {
   const ours = await openOctopii("quic", identities);
   const base = await openOctopii("quic", identities, { udpPayloadBytes: 1_200 });
   const tls = await openNodeTls(identities);
-  const rounds = await repeat(readSettings(), async () => ({
-    ours: await measureBulk(ours),
-    base: await measureBulk(base),
-    tls: await measureBulk(tls),
-  }));
+  const [samples = [], baseSamples = [], tlsSamples = []] = await takeTurns({
+    contenders: [ours, base, tls],
+    measure: measureBulk,
+  });
   await Promise.all([ours.close(), base.close(), tls.close()]);
   const name = `transport/quic-bulk-mtu-${mtu}`;
-  const figure = { unit: "MB/s", better: "more", samples: rounds.map((one) => one.ours) } as const;
-  const tlsPeer = { name: "node:tls", samples: rounds.map((one) => one.tls) };
-  const basePeer = { name: "1,200-byte datagrams", samples: rounds.map((one) => one.base) };
+  const figure = { unit: "MB/s", better: "more", samples } as const;
+  const tlsPeer = { name: "node:tls", samples: tlsSamples };
+  const basePeer = { name: "1,200-byte datagrams", samples: baseSamples };
   return [
     createRow({ ...figure, name, peer: tlsPeer }),
     createRow({ ...figure, name: `${name}-gain`, peer: basePeer, goalRatio }),

@@ -1,4 +1,4 @@
-import { alternate } from "../cluster/settings.js";
+import { alternate } from "../cluster/take-turns.js";
 import { runIsolated } from "../load/isolated.js";
 import { median, type Row } from "../row.js";
 import { createIdentities } from "./credentials.js";
@@ -10,12 +10,7 @@ const bulkBytes = 32 * 2 ** 20;
 
 const workloads = [
   { name: "bulk", unit: "MB/s", better: "more", measure: measureBulk },
-  {
-    name: "echo",
-    unit: "µs",
-    better: "less",
-    measure: async (wire: Wire) => 1_000 * median(await wire.echo(4_000)),
-  },
+  { name: "echo", unit: "µs", better: "less", measure: measureEcho },
 ] as const;
 
 /** Compares QUIC and TCP with node:tls. Both ends run in this process. */
@@ -28,16 +23,29 @@ export async function benchTransport(): Promise<Row[]> {
     for (const { measure, ...figure } of workloads) {
       const name = `transport/${kind}-${figure.name}`;
       const goalRatio = name === "transport/quic-bulk" ? 0.4 : undefined;
-      const peer = { name: "node:tls", measure: () => measure(tls) };
-      rows.push(await alternate({ ...figure, name, goalRatio }, () => measure(wire), peer));
+      const peer = { name: "node:tls", measure: (ms: number) => measure(tls, ms) };
+      rows.push(await alternate({ ...figure, name, goalRatio }, (ms) => measure(wire, ms), peer));
     }
     await Promise.all([wire.close(), tls.close()]);
   }
   return [...rows, ...(await runIsolated("../transport/mtu"))];
 }
 
-export async function measureBulk(wire: Wire): Promise<number> {
+/** Repeats the transfer for the whole round, because a single one takes only tens of milliseconds. */
+export async function measureBulk(wire: Wire, durationMs: number): Promise<number> {
   const startedAt = performance.now();
-  await wire.bulk(bulkBytes);
-  return bulkBytes / 1_000 / (performance.now() - startedAt);
+  let bytes = 0;
+  do {
+    await wire.bulk(bulkBytes);
+    bytes += bulkBytes;
+  } while (performance.now() - startedAt < durationMs);
+  return bytes / 1_000 / (performance.now() - startedAt);
+}
+
+async function measureEcho(wire: Wire, durationMs: number): Promise<number> {
+  const endAt = performance.now() + durationMs;
+  const times: number[] = [];
+  do times.push(...(await wire.echo(4_000)));
+  while (performance.now() < endAt);
+  return 1_000 * median(times);
 }

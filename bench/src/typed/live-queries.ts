@@ -5,6 +5,7 @@ import { stopAll } from "../cluster/cluster.js";
 import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
 import { createProbedProcess, type ProbedMember } from "../cluster/probed-member.js";
 import { readSettings } from "../cluster/settings.js";
+import { warmUp } from "../cluster/take-turns.js";
 import { time, waitFor } from "../load/timing.js";
 import { createRow, median, type Row } from "../row.js";
 import type { LiveProbes } from "./live-clients.js";
@@ -59,12 +60,12 @@ export async function measureLiveQueries(directory: string): Promise<Row[]> {
 }
 
 async function measureWrites(processes: Processes): Promise<Row[]> {
-  const { rounds } = readSettings();
+  const settings = readSettings();
   const baseline: number[] = [];
   const series = queryCounts.map((count) => ({ count, results: [] as Round[] }));
-  // Warm up the compiler and the connections.
-  await runRound(processes, 1_000);
-  for (let round = 0; round < rounds; round++) {
+  // All counts share the same processes, so one of them warms up the others.
+  await warmUp({ contenders: [1_000], measure: (count) => runRound(processes, count) }, settings);
+  for (let round = 0; round < settings.rounds; round++) {
     baseline.push((await runRound(processes, 0)).writeMs);
     for (const { count, results } of series) results.push(await runRound(processes, count));
   }

@@ -1,6 +1,7 @@
 import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
-import { readSettings, repeat } from "../cluster/settings.js";
-import { createRow, type Row } from "../row.js";
+import { readSettings } from "../cluster/settings.js";
+import { alternate } from "../cluster/take-turns.js";
+import type { Row } from "../row.js";
 import { commands, createShop, queries, type Scan, timeScan } from "./shop.js";
 import type { ShopProbes } from "./shop-node.js";
 
@@ -43,22 +44,22 @@ export async function measureScans(directory: string, count: number): Promise<Ro
     await node.call("fill", { command: "addEvents", count });
     const rows: Row[] = [];
     for (const { name, scan, goalRatio } of workloads) {
-      const results = await repeat(readSettings({ roundMs: 250 }), async (durationMs) => {
-        const ours = await node.call("scan", { scan, durationMs });
-        const plain = await timeScan(() => handlers[scan](state), durationMs);
-        if (ours.result !== plain.result)
-          throw new Error(`${scan} returned ${ours.result}, but ${plain.result} on plain data.`);
-        return { ours, plain };
-      });
+      const expected = (await timeScan(() => handlers[scan](state), 1)).result;
+      const measureOurs = async (durationMs: number): Promise<number> => {
+        const { result, ms } = await node.call("scan", { scan, durationMs });
+        if (result !== expected)
+          throw new Error(`${scan} returned ${result}, but ${expected} on plain data.`);
+        return ms;
+      };
+      const measure = async (durationMs: number): Promise<number> =>
+        (await timeScan(() => handlers[scan](state), durationMs)).ms;
       rows.push(
-        createRow({
-          name: `typed/scan/${name}`,
-          unit: "ms",
-          better: "less",
-          samples: results.map(({ ours }) => ours.ms),
-          peer: { name: "plain JavaScript", samples: results.map(({ plain }) => plain.ms) },
-          goalRatio,
-        }),
+        await alternate(
+          { name: `typed/scan/${name}`, unit: "ms", better: "less", goalRatio },
+          measureOurs,
+          { name: "plain JavaScript", measure },
+          readSettings({ roundMs: 250 }),
+        ),
       );
     }
     return rows;

@@ -1,5 +1,5 @@
 import { openWalrus, type Walrus } from "@octopii/walrus";
-import { alternate } from "../cluster/settings.js";
+import { alternate } from "../cluster/take-turns.js";
 import { time } from "../load/timing.js";
 import { buildRustPeer, type StartRustPeer } from "../peers/rust-peer.js";
 import type { Row } from "../row.js";

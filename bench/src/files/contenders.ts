@@ -1,0 +1,74 @@
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { baseline, checkout } from "../cluster/checkouts.js";
+import type { Member } from "../cluster/cluster.js";
+import {
+  createProbedCluster,
+  createProbedProcess,
+  findLeader,
+  type ProbedMember,
+} from "../cluster/probed-member.js";
+import { isContending } from "../cluster/settings.js";
+import type { NodeProbes } from "./files-process.js";
+import { createNatsCluster } from "./nats-cluster.js";
+
+export type Role = "client" | "leader" | "follower";
+export type Caller = ProbedMember<NodeProbes>;
+
+/** Three servers and a client, each in its own process. They have not started. */
+export interface Contender {
+  readonly name: "this build" | "control" | "baseline" | "nats";
+  readonly directory: string;
+  readonly processes: readonly Member[];
+  /** The addresses at which the servers accept clients. */
+  readonly addresses: string[];
+  readonly client: Caller;
+  /** Waits for a leader. NATS has only its client, for every role. */
+  findCaller(role: Role): Promise<Caller>;
+}
+
+/** Returns this build, and the selected contenders that are not missing. */
+export async function createContenders(parent: string): Promise<Contender[]> {
+  const contenders = [await createOctopii("this build", checkout, parent)];
+  if (isContending("nats")) contenders.push(...(await createNats(parent)));
+  // Two clusters of one build differ too. The control shows by how much.
+  if (isContending("control")) contenders.push(await createOctopii("control", checkout, parent));
+  if (isContending("baseline") && baseline !== undefined)
+    contenders.push(await createOctopii("baseline", baseline, parent));
+  return contenders;
+}
+
+async function createOctopii(
+  name: Contender["name"],
+  build: string,
+  parent: string,
+): Promise<Contender> {
+  const directory = join(parent, name.replaceAll(" ", "-"));
+  mkdirSync(directory);
+  const { members, client, addresses } = await createProbedCluster<NodeProbes>(
+    "../files/files-process.ts",
+    directory,
+    build,
+  );
+  async function findCaller(role: Role): Promise<Caller> {
+    if (role === "client") return client;
+    const leader = await findLeader(members);
+    return role === "leader" ? leader : (members.find((one) => one !== leader) as Caller);
+  }
+  return { name, directory, processes: [...members, client], addresses, client, findCaller };
+}
+
+async function createNats(directory: string): Promise<Contender[]> {
+  const nats = await createNatsCluster(directory);
+  if (nats === null) return [];
+  const client = await createProbedProcess<NodeProbes>(
+    "../files/nats-client.ts",
+    nats.clientOptions,
+    join(directory, "nats-client"),
+  );
+  const processes = [...nats.servers, client];
+  const addresses = nats.clientOptions.servers;
+  return [
+    { name: "nats", directory, processes, addresses, client, findCaller: async () => client },
+  ];
+}
