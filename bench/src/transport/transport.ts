@@ -31,7 +31,7 @@ export async function benchTransport(): Promise<Row[]> {
   return [...rows, ...(await runIsolated("../transport/mtu"))];
 }
 
-/** Repeats the transfer for the whole round, because a single one takes only tens of milliseconds. */
+/** Repeats the transfer for the whole round, because one takes only tens of milliseconds. */
 export async function measureBulk(wire: Wire, durationMs: number): Promise<number> {
   const startedAt = performance.now();
   let bytes = 0;
