@@ -1,9 +1,7 @@
 import { Readable } from "node:stream";
 import {
   aFunction,
-  anAsyncIterable,
   aString,
-  aUint8Array,
   boolean,
   checkArgument,
   checkOptions,
@@ -12,7 +10,6 @@ import {
   onAbort,
   rule,
   toAbortError,
-  withSource,
 } from "@octopii/common";
 import type { Scheduler } from "@octopii/interfaces";
 import { CoreError } from "../types/errors.js";
@@ -21,8 +18,9 @@ import { callRules } from "./call-rules.js";
 import { isRetryable } from "./error-mapping.js";
 import { type FileRecord, maxNameBytes, toFileInfo } from "./file-entry.js";
 import type { FileCall, OpenRequest } from "./file-methods.js";
-import { PutSource } from "./put-source.js";
+import type { PutSource } from "./put-source.js";
 import { checkCallOptions } from "./retry.js";
+import { withPutSource } from "./with-put-source.js";
 
 /** Runs valid calls: on this node, or for a client on any node. */
 export interface FileBackend {
@@ -35,30 +33,32 @@ export interface FileBackend {
 const { signal, timeoutMs, consistency } = callRules;
 const writeRules = { signal, timeoutMs };
 const readRules = { signal, timeoutMs, consistency };
-const putRules = { ...writeRules, replace: boolean, onProgress: aFunction };
+const aChecksum = rule(
+  "a SHA-256 as 64 hexadecimal digits",
+  (value) => typeof value === "string" && /^[\da-f]{64}$/i.test(value),
+);
+const contentRules = { size: integer(0), checksum: aChecksum, maxBytes: integer(0) };
+const uploadRules = { ...writeRules, ...contentRules, onProgress: aFunction };
+const putRules = { ...uploadRules, replace: boolean };
 const openRules = { ...readRules, start: integer(0), end: integer(0) };
 const listRules = { ...readRules, prefix: aString, after: aString, limit: integer(1, 10_000) };
 const aName = rule(
   "a non-empty string of well-formed Unicode",
   (value) => typeof value === "string" && value !== "" && value.isWellFormed(),
 );
-const aSource = rule(
-  "a Uint8Array, or an async iterable such as a readable stream",
-  (value) => aUint8Array.accepts(value) || anAsyncIterable.accepts(value),
-);
 
 /** Returns the public API, which validates each call. Nodes and clients share it. */
 export function createFiles(backend: FileBackend, scheduler: Scheduler): Files {
   return {
-    async put(name, source, options = {}) {
-      checkArgument("files.put()", "source", source, aSource);
-      const put = (taken: Uint8Array | AsyncIterator<Uint8Array>): Promise<FileInfo> => {
-        checkName("files.put()", name);
-        checkCall("files.put()", options, putRules);
-        return backend.put(name, new PutSource(taken, scheduler), options);
+    put(name, source, options = {}) {
+      const call = "files.put()";
+      const validate = (): void => {
+        checkName(call, name);
+        checkCall(call, options, putRules);
       };
-      if (ArrayBuffer.isView(source)) return put(source);
-      return withSource("files.put()", source, put);
+      return withPutSource({ call, scheduler, validate }, source, options, (content) =>
+        backend.put(name, content, options),
+      );
     },
     async open(name, options = {}) {
       checkName("files.open()", name);

@@ -1,7 +1,9 @@
+import { createHash, hash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { concatBytes, copyBytes, findBytesError, getStamp, orAborted } from "@octopii/common";
 import type { Scheduler } from "@octopii/interfaces";
 import { CoreError } from "../types/errors.js";
+import type { UploadOptions } from "../types/files.js";
 import { maxFileBytes } from "./file-entry.js";
 
 /** A file up to this size stays in memory, and reaches the voters inside one message. */
@@ -11,6 +13,27 @@ const partBytes = 1024 * 1024;
 /** A source that computes tiny chunks never waits, and would block the event loop. */
 const chunksPerTurn = 1_024;
 
+interface Expectations extends Pick<UploadOptions, "size" | "checksum" | "maxBytes"> {
+  /** Whether a stream that has ended lacks the rest of its content. */
+  readonly isCut?: () => boolean;
+}
+
+/** @throws {CoreError} `TOO_LARGE` */
+export function expectSizeWithin(size: number, maxBytes: number = maxFileBytes): void {
+  if (size <= Math.min(maxBytes, maxFileBytes)) return;
+  const message =
+    maxBytes < maxFileBytes
+      ? `The file exceeds maxBytes (${maxBytes}). Send a smaller one.`
+      : `The file has more than ${maxFileBytes} bytes, which is the limit. Split it.`;
+  throw new CoreError("OCTOPII_TOO_LARGE", message);
+}
+
+export const createSizeError = (actual: number | "more", expected: number): CoreError =>
+  new CoreError(
+    "OCTOPII_INVALID_INPUT",
+    `The file should have ${expected} bytes, but it has ${actual}. Correct the size, or send the file again.`,
+  );
+
 /** The content of a put. It verifies what it reads, and can repeat it for as long as possible. */
 export class PutSource {
   /** Whether a read is waiting for the caller's stream. */
@@ -18,6 +41,7 @@ export class PutSource {
   /** Set once the content has failed a check, or its stream has thrown. */
   failure: { readonly error: unknown } | undefined;
   readonly #scheduler: Scheduler;
+  readonly #expected: Expectations;
   /** The first chunks. Only the last can be the caller's memory. Null once they are dropped. */
   #head: Uint8Array[] | null = [];
   /** Null for a buffer, and after the stream's end. */
@@ -28,13 +52,19 @@ export class PutSource {
   #chunkCount = 0;
 
   /** Call it before any `await`, because the caller may change a buffer afterwards. */
-  constructor(content: Uint8Array | AsyncIterator<Uint8Array>, scheduler: Scheduler) {
+  constructor(
+    content: Uint8Array | AsyncIterator<Uint8Array>,
+    scheduler: Scheduler,
+    expected: Expectations,
+  ) {
     this.#scheduler = scheduler;
+    this.#expected = expected;
     if (!ArrayBuffer.isView(content)) {
       this.#stream = content;
       return;
     }
     this.#keep(this.#accept(content));
+    this.#checkEnd();
     if (content.length > maxInlineBytes) this.#stamp = getStamp(content);
   }
 
@@ -52,16 +82,33 @@ export class PutSource {
     if (this.#size > maxInlineBytes) return null;
     const head = this.#head as Uint8Array[];
     if (head.length !== 1) this.#head = [concatBytes(head)];
-    return this.#head?.[0] as Uint8Array;
+    const bytes = this.#head?.[0] as Uint8Array;
+    if (this.#expected.checksum !== undefined) this.#checkChecksum(hash("sha256", bytes, "hex"));
+    return bytes;
   }
 
   /**
    * Yields the content from its start. The reader must copy each part before it takes the next.
+   * A failed check throws in place of the end, without which no node publishes a file.
    * @param mayContinue - Awaited before the first read that cannot be repeated.
    */
-  async *read(
+  read(signal: AbortSignal, mayContinue?: Promise<void>): AsyncGenerator<Uint8Array, void, void> {
+    const parts = this.#readParts(signal, mayContinue);
+    return this.#expected.checksum === undefined ? parts : this.#verify(parts);
+  }
+
+  async *#verify(parts: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+    const sha256 = createHash("sha256");
+    for await (const part of parts) {
+      sha256.update(part);
+      yield part;
+    }
+    this.#checkChecksum(sha256.digest("hex"));
+  }
+
+  async *#readParts(
     signal: AbortSignal,
-    mayContinue?: Promise<void>,
+    mayContinue: Promise<void> | undefined,
   ): AsyncGenerator<Uint8Array, void, void> {
     let unreadBytes = this.#size;
     let crc = 0;
@@ -99,6 +146,7 @@ export class PutSource {
       const next = (this.#stream as AsyncIterator<Uint8Array>).next();
       const { done, value } = await orAborted(next, signal);
       if (!done) return this.#accept(value);
+      this.#checkEnd();
       this.#stream = null;
       return null;
     } catch (error) {
@@ -110,17 +158,40 @@ export class PutSource {
   }
 
   #accept(chunk: Uint8Array): Uint8Array {
-    const invalid = findBytesError("Each chunk of the source of files.put()", chunk);
+    const invalid = findBytesError("Each chunk of a file's source", chunk);
     if (invalid !== null) throw invalid;
     if (chunk.length === 0 && (chunk.buffer as ArrayBuffer).detached) this.#failChanged("detached");
     this.#size += chunk.length;
-    if (this.#size <= maxFileBytes) return chunk;
-    const message = `The file has more than ${maxFileBytes} bytes, which is the limit. Split it.`;
-    throw new CoreError("OCTOPII_TOO_LARGE", message);
+    const { size = Infinity, maxBytes } = this.#expected;
+    expectSizeWithin(this.#size, maxBytes);
+    if (this.#size > size) throw createSizeError("more", size);
+    return chunk;
+  }
+
+  #checkEnd(): void {
+    const { size = this.#size, isCut } = this.#expected;
+    if (isCut?.())
+      this.#fail(
+        `The file's stream was truncated after ${this.#size} bytes. Raise the form parser's limit on the size of a file, or send a smaller one.`,
+      );
+    if (this.#size !== size) throw createSizeError(this.#size, size);
+  }
+
+  #checkChecksum(actual: string): void {
+    const expected = this.#expected.checksum?.toLowerCase();
+    if (actual !== expected)
+      this.#fail(
+        `The file should have the SHA-256 ${expected}, but it has ${actual}. Correct the checksum, or send the file again.`,
+      );
   }
 
   #failChanged(change: string): never {
-    const message = `The file's buffer was ${change}. Keep it unchanged until the call settles, or pass a copy.`;
+    this.#fail(
+      `The file's buffer was ${change}. Keep it unchanged until the call settles, or pass a copy.`,
+    );
+  }
+
+  #fail(message: string): never {
     this.failure = { error: new CoreError("OCTOPII_INVALID_INPUT", message) };
     throw this.failure.error;
   }

@@ -23,10 +23,27 @@ export interface PutProgress {
   readonly isDurable: boolean;
 }
 
-/** Options of {@link Files.put}. */
-export interface PutOptions {
-  /** Whether to replace a file that has this name and other content. Default: false. */
-  readonly replace?: boolean;
+/**
+ * The content of a new file. Bytes must not change until the call settles. An async iterable, such
+ * as a Node.js or web stream, yields bytes. The call closes it, and throws its error unchanged. A
+ * `Request` stands for its body, or for an empty file if it has none, and must not be a form. A
+ * string is refused, because it may be a path.
+ */
+export type FileSource = Uint8Array | AsyncIterable<Uint8Array> | Blob | Request;
+
+/** Options of the calls that store a file. A file that fails a check is never published. */
+export interface UploadOptions {
+  /**
+   * A larger file fails with `TOO_LARGE`, and before it is read if its size is known. Default: 64 GiB.
+   */
+  readonly maxBytes?: number;
+  /**
+   * Any other size in bytes fails with `INVALID_INPUT`. Default: the `Content-Length` of an HTTP
+   * message that has no encoding.
+   */
+  readonly size?: number;
+  /** Any other SHA-256, in hexadecimal, fails with `INVALID_INPUT`. */
+  readonly checksum?: string;
   /** Rejects the call with the signal's reason. In its last step, the put may still take effect. */
   readonly signal?: AbortSignal;
   /**
@@ -36,6 +53,12 @@ export interface PutOptions {
   readonly timeoutMs?: number;
   /** Called for each voter that copies the file, until the call settles. A throw fails the put. */
   readonly onProgress?: (progress: PutProgress) => void;
+}
+
+/** Options of {@link Files.put}. */
+export interface PutOptions extends UploadOptions {
+  /** Whether to replace a file that has this name and other content. Default: false. */
+  readonly replace?: boolean;
 }
 
 /** Options of the calls that read files. With `stale` consistency, they need no quorum. */
@@ -74,17 +97,12 @@ export interface Files {
    * committed. The other members fetch it in the background. If a client's node fails, the put moves
    * to another one, unless its end was sent or its stream cannot be read again. Putting the same
    * content again is safe.
-   * @param source - Bytes, which must not change until the call settles, or an async iterable of
-   *   bytes, such as a Node.js or web stream. The call closes it, and throws its error unchanged.
-   * @throws {CoreError} `FILE_EXISTS`, `TOO_LARGE`, `INVALID_INPUT` if the bytes change during the
-   *   call, or `NO_SPACE` if this node or too many voters would be left with less than twice
-   *   `minFreeBytes`. Unless `outcome` is `unknown`, nothing has changed.
+   * @throws {CoreError} `FILE_EXISTS`, `TOO_LARGE`, or `NO_SPACE` if this node or too many voters
+   *   would be left with less than twice `minFreeBytes`. `INVALID_INPUT` for a wrong size or
+   *   checksum, a stream that ends `truncated`, a used request, or bytes that change during the
+   *   call. Unless `outcome` is `unknown`, nothing has changed.
    */
-  put(
-    name: string,
-    source: Uint8Array | AsyncIterable<Uint8Array>,
-    options?: PutOptions,
-  ): Promise<FileInfo>;
+  put(name: string, source: FileSource, options?: PutOptions): Promise<FileInfo>;
   /**
    * Returns a stream of a file's bytes, whose property `file` describes that file. Each block is
    * verified first, and comes from another member if it is missing or damaged here. Read the stream
