@@ -324,9 +324,12 @@ export class FileKeeper implements Feature {
       this.cleaner.review(id, true);
     }
     // An unreadable pack may have the last copy of a missing file, which an expert could rescue.
-    if (this.packs.unreadable.size > 0 && this.status()?.isComplete)
-      await this.packs.removeUnreadable();
-    await this.cleaner.run(this.closed);
+    try {
+      if (this.packs.unreadable.size > 0 && this.status()?.isComplete)
+        await this.packs.removeUnreadable();
+    } finally {
+      await this.cleaner.run(this.closed);
+    }
   }
 
   #holds(id: string): boolean {
