@@ -1,8 +1,17 @@
 import { randomBytes } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { octopii, octopiiWithInput } from "./support/in-process.js";
 import { operate, pollOptions, Service, typedCounter } from "./support/service.js";
 
@@ -56,6 +65,33 @@ it("puts, gets, lists and deletes files, and replaces none by accident", async (
   const { files } = service.getNode(1);
   await Promise.all(Array.from({ length: 1_001 }, (_, at) => files.put(`n/${at}`, Buffer.of())));
   expect(new Set((await operate("files", "list", "n/")).trimEnd().split("\n")).size).toBe(1_001);
+});
+
+it("follows the umask, keeps a replaced file's mode, and takes the longest name", async ({
+  skip,
+}) => {
+  skip(process.platform === "win32", "Windows has no permission bits.");
+  const { service, source, folder } = await start();
+  const name = `${"д".repeat(124)}1.jsonl`;
+  const target = join(folder, name);
+  const readMode = () => (statSync(target).mode & 0o777).toString(8);
+  await service.getNode(1).files.put("page", readFileSync(source));
+  const umask = process.umask(0o027);
+  onTestFinished(() => void process.umask(umask));
+
+  await operate("files", "get", "page", target);
+  expect(readMode()).toBe("640");
+  for (const mode of ["600", "755"]) {
+    chmodSync(target, mode);
+    await operate("files", "get", "page", target, "--replace");
+    expect(readMode()).toBe(mode);
+  }
+  expect(readFileSync(target).equals(readFileSync(source))).toBe(true);
+
+  // An export has all of the data, so it stays private.
+  await operate("data", "export", target);
+  expect(readMode()).toBe("600");
+  expect(readdirSync(folder)).toEqual([name]);
 });
 
 it("leaves no partial file, and reports a lost file until it is put again", async () => {

@@ -115,7 +115,7 @@ export async function writeItems<Item>(
     }
     yield format === "jsonl" ? `${chunk}${endMark}\n` : chunk;
   }
-  if (!(await writeOutput(file, formatChunks(), io, signal))) return undefined;
+  if (!(await writeOutput(file, formatChunks(), io, { signal }))) return undefined;
   progress.clear();
   return count;
 }

@@ -1,11 +1,12 @@
 import { randomUUID } from "node:crypto";
-import { mkdtempSync, statSync } from "node:fs";
+import { mkdtempSync, type Stats, statSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, format, join } from "node:path";
 import { getSystemErrorMap } from "node:util";
 import { nodeFileSystem, rename, rmSync, syncHandle, tryRemoveSync } from "@octopii/system";
 import { killProcess } from "../command/interruption.js";
 import { failedError, usageError } from "../errors.js";
+import { copyOwnerAndMode, statReplacedFile } from "../files/files.js";
 import { giveOpenFileToDirectoryOwner } from "../files/ownership.js";
 import { findTemporaryRoot } from "../files/temporary-root.js";
 import { type Io, writeAndDrain } from "../terminal/output.js";
@@ -48,11 +49,21 @@ export async function withTemporaryPath<Result>(
   }
 }
 
-/** Writes a private file, which replaces `path` only when it is complete and durable. */
+/** Options of {@link replaceFile}. */
+interface ReplaceFileOptions {
+  readonly signal?: AbortSignal;
+  /**
+   * Whether only the owner may read the file, whatever it replaces. Otherwise it acts like `cp`: a
+   * new file follows the umask, and a replaced one keeps its owner and mode. Default: true.
+   */
+  readonly isPrivate?: boolean;
+}
+
+/** Writes a file, which replaces `path` only when it is complete and durable. */
 export async function replaceFile(
   path: string,
   chunks: AsyncIterable<string | Uint8Array> | Iterable<string>,
-  signal?: AbortSignal,
+  { signal, isPrivate = true }: ReplaceFileOptions = {},
 ): Promise<void> {
   // Accept only regular files, because the rename would replace a device or a pipe instead of
   // writing to it. Check /dev/stdout and its siblings by name, since they may link to a regular
@@ -60,18 +71,19 @@ export async function replaceFile(
   const existing = statSync(path, { bigint: true, throwIfNoEntry: false });
   if (existing?.isFile() === false || /^\/dev\/std(in|out|err)$/.test(path))
     throw usageError(`${path} is not a regular file`);
-  const temporary = `${path}.${randomUUID().slice(0, 8)}.partial`;
+  const replaced = isPrivate ? undefined : statReplacedFile(path);
+  // The name does not contain the target's, which may already be as long as a name can be.
+  const base = `.octopii-${randomUUID().slice(0, 8)}.partial`;
+  const temporary = format({ dir: dirname(path), base });
   await withTemporaryPath(temporary, signal, async () => {
-    const file = await open(temporary, "wx", 0o600).catch((cause: NodeJS.ErrnoException) => {
-      // Describe the errno instead of quoting `cause`, whose message names the temporary file.
-      const reason =
-        getSystemErrorMap()
-          .get(cause.errno ?? 0)
-          ?.join(": ") ?? cause.message;
-      throw failedError(`Cannot create ${path}: ${reason}. Check its directory.`);
+    // A replacement starts private, because a reader that opened it early would keep its access.
+    const mode = isPrivate || replaced !== undefined ? 0o600 : 0o666;
+    const file = await open(temporary, "wx", mode).catch((cause: unknown) => {
+      throw failedError(`Cannot create ${path}: ${describeErrno(cause)}. Check its directory.`);
     });
     try {
-      giveOpenFileToDirectoryOwner(file.fd, temporary);
+      if (replaced === undefined) giveOpenFileToDirectoryOwner(file.fd, temporary);
+      else keepAccess(file.fd, replaced, path);
       for await (const chunk of chunks) await file.writeFile(chunk);
       await syncHandle(file);
     } finally {
@@ -82,6 +94,22 @@ export async function replaceFile(
   await nodeFileSystem.syncDirectory(dirname(path));
 }
 
+function keepAccess(descriptor: number, replaced: Stats, path: string): void {
+  try {
+    copyOwnerAndMode(descriptor, replaced);
+  } catch (cause) {
+    throw failedError(
+      `Cannot keep the owner and mode of ${path}: ${describeErrno(cause)}. Run the command as its owner, or delete it first.`,
+    );
+  }
+}
+
+/** Omits the error's own message if possible, because that names the temporary file. */
+function describeErrno(cause: unknown): string {
+  const { errno = 0, message } = cause as NodeJS.ErrnoException;
+  return getSystemErrorMap().get(errno)?.join(": ") ?? message;
+}
+
 /**
  * Like {@link replaceFile}, but writes to stdout if `path` is "-".
  * @returns False if the reader of stdout has closed it.
@@ -90,9 +118,9 @@ export async function writeOutput(
   path: string,
   chunks: AsyncIterable<string | Uint8Array>,
   { stdout }: Io,
-  signal: AbortSignal,
+  options: ReplaceFileOptions,
 ): Promise<boolean> {
-  if (path !== "-") await replaceFile(path, chunks, signal);
+  if (path !== "-") await replaceFile(path, chunks, options);
   else for await (const chunk of chunks) if (!(await writeAndDrain(stdout, chunk))) return false;
   return true;
 }

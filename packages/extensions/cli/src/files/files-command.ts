@@ -45,7 +45,7 @@ export function addFilesCommand(program: Command): void {
   files
     .command("get <name> <path>")
     .description("Copy a file to this machine")
-    .option("--replace", "replace an existing local file")
+    .option("--replace", "replace an existing local file, and keep its mode")
     .action(
       toAction((invocation, name: string, path: string, options: ReplaceOptions) =>
         withExactStdout(path === "-", invocation.io, () =>
@@ -124,7 +124,7 @@ async function get(
       // Another program may have created the file during a long download.
       refuseExisting();
     }
-    await writeOutput(path, readChunks(), io, signal);
+    await writeOutput(path, readChunks(), io, { signal, isPrivate: false });
     return stream.file;
   });
   if (json) printNote(path === "-" ? io.stderr : io.stdout, `${JSON.stringify(info)}\n`);

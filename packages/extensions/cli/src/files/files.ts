@@ -64,7 +64,8 @@ export function statReplacedFile(path: string): Stats | undefined {
   return entry.uid === 0 || entry.uid === target?.uid ? target : undefined;
 }
 
-function copyOwnerAndMode(descriptor: number, { uid, gid, mode }: Stats): void {
+/** Gives an open file the owner and mode of the file that it will replace. */
+export function copyOwnerAndMode(descriptor: number, { uid, gid, mode }: Stats): void {
   const own = fstatSync(descriptor);
   // Root always restores the owner. For other users chown may fail, so they try it only if the
   // previous owner or group could otherwise no longer read the file.
