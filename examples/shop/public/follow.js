@@ -1,5 +1,6 @@
 /**
- * Calls `show` with `{ page, isLive }` whenever the live query or its connection changes.
+ * Calls `show` with `{ page, isLive }` whenever the live query or its connection changes. There is
+ * no `page` if only the connection has changed.
  *
  * A browser opens at most six HTTP/1.1 connections to a server, for all tabs together, so six event
  * streams would block every other request. Only the tab that holds a lock therefore connects, and
@@ -12,15 +13,15 @@ export function follow(url, show) {
   };
   tabs.postMessage("hello");
 
-  let latest = { isLive: false };
   function publish(change) {
-    latest = { ...latest, ...change };
-    show(latest);
-    tabs.postMessage(latest);
+    show(change);
+    tabs.postMessage(change);
   }
 
+  let events;
   function connect() {
-    const events = new EventSource(url);
+    events?.close();
+    events = new EventSource(url);
     events.onmessage = ({ data }) => publish({ page: JSON.parse(data), isLive: true });
     // An EventSource reconnects by itself only after some seconds, and never after a status of 502.
     events.onerror = () => {
@@ -31,7 +32,11 @@ export function follow(url, show) {
   }
 
   void navigator.locks.request(url, () => {
-    tabs.onmessage = () => tabs.postMessage(latest);
+    // A new tab gets a new result, which needs a quorum, as its photos do. With the last result, it
+    // would show products whose photos no node can serve.
+    tabs.onmessage = ({ data }) => {
+      if (data === "hello") connect();
+    };
     publish({ isLive: false });
     connect();
     return new Promise(() => undefined); // The lock is held until this settles.

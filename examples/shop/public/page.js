@@ -9,7 +9,7 @@ const rejections = { SOLD_OUT: "Not enough is left in stock." };
  * Sends a request until a node accepts or refuses it. Repeating is safe: an order has a key, and a
  * second upload of a photo replaces the first.
  */
-async function send(control, path, { key, timeoutMs, ...request }) {
+async function send(control, path, { key, timeoutMs, suffix = "", ...request }) {
   const headers = { "Idempotency-Key": key };
   for (let retries = 0; ; retries++) {
     // The timeout grows, so that a cluster that is only slow gets to respond.
@@ -19,14 +19,14 @@ async function send(control, path, { key, timeoutMs, ...request }) {
     if (response.ok && result) return result;
     const isRefused = response.status >= 400 && response.status < 500;
     if (isRefused) throw new Error(rejections[result?.code] ?? result?.message ?? "Refused.");
-    say(control, "Not confirmed yet. Retrying…");
+    say(control, `Not confirmed yet. Retrying…${suffix}`);
     await sleep(500);
   }
 }
 
 /** The timeout is short, because a waiting order takes one of the browser's six connections. */
-const placeOrder = (control, body, key) =>
-  send(control, "/api/orders", { method: "POST", body, key, timeoutMs: 2_000 });
+const placeOrder = (control, body, key, suffix) =>
+  send(control, "/api/orders", { method: "POST", body, key, suffix, timeoutMs: 2_000 });
 
 async function uploadPhoto(button, product, file) {
   // The server enforces this limit too. Checking here saves sending a file that it would refuse.
@@ -85,7 +85,6 @@ function showOrder({ number, customer, product, quantity, shippedBy }, products)
   // `append` turns a string into a text node, so no customer's name is parsed as HTML.
   for (const content of [number, customer, `${quantity} × ${product}`, total, badge])
     row.insertCell().append(content);
-  row.cells[1].title = customer; // The cell cuts a long name short.
 }
 
 function showPage({ page, isLive }) {
@@ -118,27 +117,49 @@ async function keepOrdering() {
   setTimeout(() => void keepOrdering(), 1_000);
 }
 
-// A repeated click or Enter sends the same key again, so the shop returns the same order.
-let previous;
 const orderButton = byId("order").querySelector("button");
+/** The visitor's last order, as `{ body, key }`. */
+let previous;
+
+/** Sends the visitor's order. Every message names it, because the form may have changed since. */
+async function submitOrder({ body, key }, result = "is placed") {
+  const { customer, product, quantity } = JSON.parse(body);
+  if (customer === "") throw new Error("Enter the customer's name.");
+  const suffix = ` (${customer}, ${quantity} × ${product})`;
+  previous = { body, key };
+  // A node may place an order after the page has gone. If a reload forgot it, the visitor would
+  // order again, so the next page continues with the same key.
+  sessionStorage.setItem("waitingOrder", JSON.stringify(previous));
+  say(orderButton, `Waiting for two nodes to store the order…${suffix}`);
+  try {
+    const { number } = await placeOrder(orderButton, body, key, suffix);
+    say(orderButton, `Order ${number} ${result}.${suffix}`);
+  } finally {
+    sessionStorage.removeItem("waitingOrder");
+  }
+}
+
+// A repeated click or Enter sends the same key again, so the shop returns the same order.
 orderButton.onclick = (event) => {
   if (!isBusy(orderButton) && !isRepeat(event)) previous = undefined;
 };
 byId("order").onsubmit = (event) => {
   event.preventDefault();
   const { customer, product, quantity } = Object.fromEntries(new FormData(event.target));
-  const body = JSON.stringify({ customer, product, quantity: Number(quantity) });
-  void run(orderButton, async () => {
-    const isSame = previous?.body === body;
-    if (!isSame) previous = { body, key: crypto.randomUUID() };
-    say(orderButton, "Waiting for two nodes to store the order…");
-    const { number } = await placeOrder(orderButton, body, previous.key);
-    say(
-      orderButton,
-      `Order ${number} ${isSame ? "was sent twice, and placed once" : "is placed"}.`,
-    );
-  });
+  const body = JSON.stringify({ customer: customer.trim(), product, quantity: Number(quantity) });
+  const isSame = previous?.body === body;
+  const isRefused = isBusy(orderButton) && !isSame;
+  byId("unsent").textContent = isRefused
+    ? `The order for ${customer} was not sent. Place it once the earlier order is confirmed.`
+    : "";
+  void run(orderButton, () =>
+    isSame
+      ? submitOrder(previous, "was sent twice, and placed once")
+      : submitOrder({ body, key: crypto.randomUUID() }),
+  );
 };
 
+const waitingOrder = JSON.parse(sessionStorage.getItem("waitingOrder"));
+if (waitingOrder !== null) void run(orderButton, () => submitOrder(waitingOrder));
 follow("/api/live", showPage);
 void keepOrdering();

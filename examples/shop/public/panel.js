@@ -69,13 +69,20 @@ function showNode(node, outage) {
 const backlogs = new Map();
 
 /** Shows how much of its backlog a node has fetched. */
-async function showCopies(id) {
+async function showCopies({ id, isRunning, appliedIndex }) {
+  const copies = byId(`node-${id}`).querySelector(".copies");
+  // A node that is down misses new photos, so its last bar would be wrong.
+  if (!isRunning || appliedIndex === null) {
+    backlogs.delete(id);
+    return copies.replaceChildren("Photos unknown");
+  }
   const response = await fetch(`/api/nodes/${id}/photos`, { signal: AbortSignal.timeout(1_000) });
   if (!response.ok) return;
-  const { count = 0, missingBytes = 0 } = (await response.json()) ?? {};
+  const { count = 0, missingBytes = 0, isComplete = true } = (await response.json()) ?? {};
+  // After a start, a node learns of the photos that it lacks only from the leader.
+  if (!isComplete && missingBytes === 0) return copies.replaceChildren("Photos unknown");
   const backlog = missingBytes === 0 ? 0 : Math.max(missingBytes, backlogs.get(id) ?? 0);
   backlogs.set(id, backlog);
-  const copies = byId(`node-${id}`).querySelector(".copies");
   // A photo counts once its upload is confirmed, but a node that lacks nothing has it before that.
   const isCopying = [...backlogs.values()].some((bytes) => bytes > 0);
   if (count === 0 && !isCopying) return copies.replaceChildren("No photos yet");
@@ -106,10 +113,7 @@ async function watchCluster() {
     const description = describeCluster(nodes);
     for (const node of nodes) showNode(node, description.outage);
     showSummary(description);
-    const responding = nodes.filter(({ appliedIndex }) => appliedIndex !== null);
-    for (const { id, isRunning } of nodes) if (!isRunning) backlogs.delete(id);
-    // A node that stops meanwhile keeps its last bar.
-    await Promise.allSettled(responding.map(({ id }) => showCopies(id)));
+    await Promise.allSettled(nodes.map(showCopies));
   } catch {
     byId("nodes").replaceChildren();
     showSummary({ outage: "offline", summary: "The demonstration has ended. Run it again." });

@@ -70,6 +70,9 @@ async function expectOnScreen(page: Page, ...selectors: string[]): Promise<void>
   }
 }
 
+const countCutCells = `[...document.querySelectorAll("td")]
+  .filter((cell) => cell.scrollWidth > cell.clientWidth).length`;
+
 /** Returns the picture of a product as a PNG of some megabytes, with the grain of a photo. */
 async function takePhoto(page: Page, product: string): Promise<Buffer> {
   const url = await page.evaluate<string>(`{
@@ -169,6 +172,10 @@ test("takes orders and photos in a browser, and only its own page stops and star
   await waitForMessage("#order", "Order 6 is placed.");
   await page.locator("#orders tr:first-child", { hasText: longName }).waitFor();
   await expectOnScreen(page, "#nodes", "#order", "#orders tr:first-child .badge");
+  expect(await page.evaluate(countCutCells)).toBe(0);
+  await page.fill("#order [name=customer]", "   ");
+  await click("Place order");
+  await waitForMessage("#order", "Enter the customer's name.");
   await page.fill("#order [name=customer]", "Ada");
 
   await page.setViewportSize({ width: 390, height: 740 });
@@ -191,9 +198,15 @@ test("takes orders and photos in a browser, and only its own page stops and star
   for (const tab of tabs) await tab.goto(shop.url);
   for (const tab of tabs) await tab.getByText("6 in total").waitFor();
   await page.reload();
-  await Promise.all(Array.from({ length: 50 }, () => postOrder(shop.url, {})));
+  const customer = "Margaret Hamilton-Jones";
+  await Promise.all(Array.from({ length: 50 }, () => postOrder(shop.url, { customer })));
   for (const tab of [page, ...tabs]) await tab.getByText("56 in total, newest 50 shown").waitFor();
   for (const tab of tabs) await tab.close();
+
+  // Every node has the first photo, so every bar is full before a node stops.
+  await upload(await page.locator("#product-cocoa img").screenshot());
+  await waitForMessage("#product-tea", "The photo is on at least two nodes.");
+  await page.locator('progress[value="1"]').nth(2).waitFor();
 
   // The robot's orders continue in view while the leader stops, and leave the visitor's error.
   await page.selectOption("#order select", "cocoa");
@@ -235,6 +248,14 @@ test("takes orders and photos in a browser, and only its own page stops and star
   const { photoChecksum } = (await readPage(shop.url)).products.tea ?? {};
   await page.locator(`#product-tea img[src$="${photoChecksum}"]`).waitFor();
   await waitForPictures();
+  expect(await page.textContent(`#node-${first} .copies`)).toBe("Photos unknown");
+
+  // Another tab takes over the event stream, and so has a result from before the outage.
+  const otherTab = await context.newPage();
+  await otherTab.goto(shop.url);
+  await page.reload();
+  await waitForText("in total");
+  await otherTab.getByText("in total").waitFor();
 
   // An order that waits for a quorum replaces the confirmation of the one before it.
   await click(`Stop node ${second}`);
@@ -242,7 +263,27 @@ test("takes orders and photos in a browser, and only its own page stops and star
   expect(await page.isVisible("#live")).toBe(false);
   await click("Place order");
   expect(await page.textContent("#order .message")).toMatch(/^Waiting|^Not confirmed/);
+  await page.fill("#order [name=customer]", "Bob");
+  await page.keyboard.press("Enter");
+  await waitForText("The order for Bob was not sent.");
   await screenshot("no-quorum");
+
+  // A reload keeps the waiting order, and takes no products from the other tab. The test posts to
+  // the tabs' channel from that tab, so its message follows any answer to the reloaded page.
+  await otherTab.evaluate(`{
+    const tabs = (window.tabs = new BroadcastChannel("/api/live"));
+    tabs.onmessage = ({ data }) => data === "hello" && tabs.postMessage({ isLast: true });
+  }`);
+  await page.addInitScript(`{
+    const tabs = (window.tabs = new BroadcastChannel("/api/live"));
+    tabs.onmessage = ({ data }) => (window.hasAnswer ||= data.isLast);
+  }`);
+  await page.reload();
+  await page.waitForFunction("window.hasAnswer");
+  await otherTab.close();
+  await waitForText("The products are unknown");
+  expect(await page.locator(".product").count()).toBe(0);
+  await waitForMessage("#order", /^(Waiting|Not confirmed).*\(Ada, 1 × tea\)$/);
 
   // The page loads without any node, and the orders return with the quorum.
   await click(`Stop node ${third}`);
@@ -262,6 +303,12 @@ test("takes orders and photos in a browser, and only its own page stops and star
   expect(await page.locator(".unknown").count()).toBe(0);
   await page.locator(`#node-${first} progress[value="1"]`).waitFor();
   await expect.poll(() => readApplied(first), waitLimit).toBeGreaterThan(appliedAtStop);
+
+  // The order that waited through two reloads is placed once. Ada's other one was for cocoa.
+  await waitForMessage("#order", /^Order \d+ is placed. \(Ada, 1 × tea\)$/);
+  const { orders } = await readPage(shop.url);
+  const visitors = orders.filter((order) => order.customer !== "Robot").slice(0, 2);
+  expect(visitors).toMatchObject(["tea", "cocoa"].map((product) => ({ customer: "Ada", product })));
 
   // Neither the second Enter on Stop nor the second click on Start has sent a request.
   const stops = [first, second, third].map((id) => `${id}/stop`);
