@@ -1,0 +1,175 @@
+import type { IncomingHttpHeaders } from "node:http";
+import type { Readable } from "node:stream";
+import { checkArgument, checkOptions, getErrorCode, objectOrEmpty, rule } from "@octopii/common";
+import type { FileInfo, Files } from "@octopii/core";
+import { HttpError } from "../errors.js";
+import { describeContent } from "./describe-content.js";
+import {
+  type ByteRange,
+  formatEntityTag,
+  planResponse,
+  type ReadHeader,
+  type ResponsePlan,
+} from "./plan-response.js";
+import { toBody } from "./to-body.js";
+
+/** Options of {@link toFileResponse}. Both may come from the user who uploaded the file. */
+export interface FileResponseOptions {
+  /**
+   * The media type, such as `image/png`. A type that can run scripts, such as HTML or SVG, gets
+   * `Content-Security-Policy: sandbox`. Default, also for an invalid one: `application/octet-stream`.
+   */
+  readonly type?: string | null | undefined;
+  /** Makes a browser save the file under this name. Default: it shows the file if it can. */
+  readonly fileName?: string | null | undefined;
+}
+
+const notFound = "OCTOPII_CORE_FILE_NOT_FOUND";
+/** If a file is replaced this often while it is being opened, the response has all of it. */
+const maxRangeAttempts = 3;
+
+const aText = rule("a string or null", (value) => value === null || typeof value === "string");
+const optionRules = { type: aText, fileName: aText };
+const someFiles = rule("the files of a node or a client", (value) => {
+  const { open, stat } = objectOrEmpty(value);
+  return typeof open === "function" && typeof stat === "function";
+});
+const aRequest = rule(
+  "a Request, such as Hono's c.req.raw, or a request of node:http, Express or Fastify",
+  (value) => {
+    const { method, headers } = objectOrEmpty(value);
+    return typeof method === "string" && typeof headers === "object" && headers !== null;
+  },
+);
+
+/**
+ * Responds to a GET or HEAD with a replicated file, by RFC 9110. Return the result in Hono, Fastify
+ * or Next.js, or pass it to {@link sendResponse} in node:http or Express.
+ *
+ * - The `ETag` is the file's checksum. A condition can give 304 or 412.
+ * - One byte range gives 206 or 416. A request gets the whole file if it has several ranges, or
+ *   identifies its version only by a date.
+ * - A missing file gives 404, and another method 405.
+ * - `Cache-Control` makes caches revalidate each use. Change it with `response.headers.set()`.
+ *
+ * The body has the bytes of one version. If that version becomes unavailable, the body fails.
+ *
+ * @param name - A file's name, or the reference of an upload.
+ * @param request - A `Request`, or a request of node:http, Express or Fastify.
+ * @throws {CoreError} The errors of `files.open`, such as `FILE_LOST` or `TIMEOUT`.
+ */
+export async function toFileResponse(
+  files: Pick<Files, "open" | "stat">,
+  name: string,
+  request: {
+    readonly method?: string | undefined;
+    readonly headers: Headers | IncomingHttpHeaders;
+  },
+  options: FileResponseOptions = {},
+): Promise<Response> {
+  checkArgument("toFileResponse()", "files", files, someFiles);
+  checkArgument("toFileResponse()", "request", request, aRequest);
+  checkOptions("toFileResponse()", options, optionRules);
+  const { method } = request;
+  if (method !== "GET" && method !== "HEAD")
+    return createEmptyResponse(405, { allow: "GET, HEAD" });
+  const readHeader = toHeaderReader(request.headers);
+  // The `signal` of a Node.js request can abort once its own body has been read, and says nothing
+  // about the response. Its server cancels the response's body instead.
+  const abortable = isHeaders(request.headers) ? (request as Request) : {};
+
+  let file = await files.stat(name);
+  for (let attempt = 1; file !== undefined; attempt++) {
+    const mayUseRange = method === "GET" && attempt <= maxRangeAttempts;
+    const plan = planResponse(file, readHeader, mayUseRange);
+    if (method === "HEAD" || plan.status >= 300) return createResponse(file, plan, options, null);
+
+    const stream = await files.open(name, plan.range).catch(ignoreMissingFile);
+    if (stream === undefined) break;
+    // The file may have been replaced since it was planned for, so the headers must describe the
+    // opened version. The stream is of use only if that version needs the same bytes.
+    const opened = stream.file;
+    const actual = planResponse(opened, readHeader, mayUseRange);
+    if (isSamePlan(actual, plan)) {
+      const body = toBody(stream, () => openVersion(files, name, opened, plan.range), abortable);
+      return createResponse(opened, plan, options, body);
+    }
+    stream.destroy();
+    file = opened;
+  }
+  // The body omits the name, because the reference of an upload grants access to it.
+  return Response.json({ code: notFound }, { status: 404, headers: commonHeaders });
+}
+
+const commonHeaders = {
+  // Without `no-cache`, a browser would guess a lifetime from `Last-Modified`, and show a replaced
+  // file. `no-transform` disables compression middleware, which would shift the ranges' offsets.
+  "cache-control": "no-cache, no-transform",
+  "x-content-type-options": "nosniff",
+};
+
+function createResponse(
+  file: FileInfo,
+  { status, range }: ResponsePlan,
+  { type, fileName }: FileResponseOptions,
+  body: ReadableStream<Uint8Array> | null,
+): Response {
+  if (status === 412) return createEmptyResponse(status, {});
+  if (status === 416)
+    return createEmptyResponse(status, { "content-range": `bytes */${file.size}` });
+  const { "content-type": contentType = "", ...policies } = describeContent(type, fileName);
+  // A cache updates its headers from a 304, so that has the policies too. Otherwise the
+  // application's own `Content-Security-Policy` would replace the sandbox of the cached file.
+  const headers = new Headers({
+    ...commonHeaders,
+    ...policies,
+    etag: formatEntityTag(file),
+    "last-modified": new Date(file.createdAt).toUTCString(),
+  });
+  if (status === 304) return new Response(null, { status, headers });
+  headers.set("accept-ranges", "bytes");
+  headers.set("content-type", contentType);
+  headers.set("content-length", String(range ? range.end - range.start + 1 : file.size));
+  if (range) headers.set("content-range", `bytes ${range.start}-${range.end}/${file.size}`);
+  return new Response(body, { status, headers });
+}
+
+function createEmptyResponse(status: number, headers: Record<string, string>): Response {
+  return new Response(null, {
+    status,
+    headers: { ...commonHeaders, "content-length": "0", ...headers },
+  });
+}
+
+async function openVersion(
+  files: Pick<Files, "open">,
+  name: string,
+  { checksum }: FileInfo,
+  range: ByteRange | undefined,
+): Promise<Readable> {
+  const stream = await files.open(name, range);
+  if (stream.file.checksum === checksum) return stream;
+  stream.destroy();
+  const message = "The file was replaced before its response was read. Repeat the request.";
+  throw new HttpError("OCTOPII_HTTP_FILE_REPLACED", message);
+}
+
+function isSamePlan(a: ResponsePlan, b: ResponsePlan): boolean {
+  return (
+    a.status === b.status && a.range?.start === b.range?.start && a.range?.end === b.range?.end
+  );
+}
+
+function ignoreMissingFile(error: unknown): undefined {
+  if (getErrorCode(error) !== notFound) throw error;
+}
+
+/** Hono's server has its own class of headers, so `instanceof` is unreliable. */
+function isHeaders(headers: Headers | IncomingHttpHeaders): headers is Headers {
+  return typeof headers.get === "function";
+}
+
+function toHeaderReader(headers: Headers | IncomingHttpHeaders): ReadHeader {
+  if (isHeaders(headers)) return (name) => headers.get(name) ?? undefined;
+  return (name) => headers[name]?.toString();
+}
