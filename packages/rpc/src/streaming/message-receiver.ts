@@ -45,7 +45,7 @@ const minTimedBytes = 4_096;
 /**
  * Buffers the messages of one direction of a streaming call, and grants credit as they are read.
  * Messages are decoded on demand, so the buffer holds only the bytes that were charged. The
- * buffer of a message of at least `minFreedBytes` holds no other message, so its reader may free it.
+ * buffer of a message of at least `minFreedBytes` holds no other message, so it may be freed.
  */
 export class MessageReceiver<Message> implements AsyncIterableIterator<Message> {
   /** The part of the buffered bytes that the growth of the window does not cover. */

@@ -1,7 +1,7 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import type { Endpoint } from "../connection/endpoint.js";
 
-/** The queueing delay that a grown window may add, or a quarter of the round trip if that is more. */
+/** The queueing delay that a grown window may add, unless a quarter of a round trip is more. */
 const targetDelayMs = 25;
 /**
  * A blocked event loop can inflate a measured round trip. With this limit, no window grows on a

@@ -88,7 +88,7 @@ export class ReceiveQueue {
 
   /**
    * Returns a new limit for the peer once half of the window has been read, and null before that.
-   * A widened window is sized for the link, which half of it would not fill, so its steps are smaller.
+   * A widened window is sized for the link, which half of it would not fill, so it has small steps.
    */
   nextLimit(): number | null {
     const { windowBytes } = this;
