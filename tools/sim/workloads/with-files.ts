@@ -34,7 +34,7 @@ const pollMs = 20;
 const maxWaitMs = 45_000;
 /** Enough small files for a pack. */
 const burstSize = 6;
-/** Small files travel in the log, the next ones inside a call, and large ones have several blocks. */
+/** Files travel in the log, inside a call, or in several blocks, depending on their size. */
 const sizes = [100, 100, 3_000, 3_000, 40_000, 60_000, 60_000, 2 ** 20 + 100];
 
 /** A name ends with the size of its contents. */

@@ -250,8 +250,8 @@ export class FileCatalog {
 
 /**
  * Encodes nothing before the first file entry. Afterwards: `marker u8, index u64`, the staged
- * files, the published ones, and any recent puts. Each list is a series of `length u32, JSON array`,
- * the last one empty.
+ * files, the published ones, and any recent puts. Each list is a series of chunks, the last one
+ * empty, and a chunk is `length u32, JSON array`.
  */
 export function* encodeCatalog(view: CatalogView): Generator<Uint8Array> {
   const { index, staged, published, recentPuts = [] } = view;

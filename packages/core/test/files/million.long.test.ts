@@ -43,7 +43,7 @@ async function fill(options: NodeOptions, count: number): Promise<void> {
   const machine = keyValueStore();
   async function* encode(): AsyncGenerator<Uint8Array> {
     const head = state.encodeOwnState(state.files.view());
-    const source = toRaftSnapshot(head, await machine.snapshot(), undefined, AbortSignal.any([]));
+    const source = toRaftSnapshot(head, machine.snapshot(), undefined, AbortSignal.any([]));
     yield* openChunks("snapshot()", "chunks" in source ? source.chunks : source);
   }
   const snapshot = { index: count, term: 1, voters: [1], checksum: "0", chunks: encode() };

@@ -370,7 +370,7 @@ export class FileKeeper implements Feature {
     this.packer.add(file, bytes, "later").catch(() => this.logRoom.report());
   }
 
-  /** Compares the catalog with the copies. `#onChange` handles the entries that arrive meanwhile. */
+  /** Compares the catalog with the copies. `#onChange` handles the entries applied meanwhile. */
   async #reconcile(): Promise<void> {
     this.#comparisons++;
     let count = 0;
