@@ -29,11 +29,11 @@ import type { CatalogChange, FileCatalog } from "../../replication/file-catalog.
 import { CoreError, closedNodeError, isCoreError } from "../../types/errors.js";
 import type { Feature } from "../../types/feature.js";
 import type { FileInfo, FilesStatus } from "../../types/files.js";
-import type { LogRoom } from "../space/log-room.js";
 import { CopyCleaner } from "./copy-cleaner.js";
 import { CopyReader } from "./copy-reader.js";
 import { CopySender } from "./copy-sender.js";
 import { CopyStore } from "./copy-store.js";
+import type { LogRoom } from "./log-room.js";
 import { LoggedFiles } from "./logged-files.js";
 import { type MissingFile, MissingFiles } from "./missing-files.js";
 import { PackStore } from "./pack-store.js";
