@@ -169,11 +169,11 @@ export class FileCatalog {
 
   #put(entry: PutEntry): string {
     const { tag, name, after } = entry;
-    const known = this.#recentPuts.getResult(tag);
+    const known = this.#recentPuts.getResult(tag, after);
     if (known !== undefined) return known;
     if (!this.#recentPuts.reaches(after)) {
-      const current = this.find(name)?.id;
-      return current !== undefined && getTag(current) === tag ? current : "stale";
+      const current = this.find(name)?.id ?? "";
+      return getTag(current) === tag && getStageIndex(current) > after ? current : "stale";
     }
     let result = "full";
     if (this.#hasRoomFor(name)) {

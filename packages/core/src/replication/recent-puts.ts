@@ -18,8 +18,13 @@ export class RecentPuts {
   readonly #ring: RecentPut[] = [];
   #oldest = 0;
 
-  getResult(tag: string): string | undefined {
-    return this.#byTag.get(tag)?.[2];
+  /**
+   * Returns the result of an earlier attempt. A seeded `random` repeats its tags after a restart,
+   * so an entry up to `after` belongs to another put.
+   */
+  getResult(tag: string, after: Index): string | undefined {
+    const [, index = 0, result] = this.#byTag.get(tag) ?? [];
+    return index > after ? result : undefined;
   }
 
   /** Whether every entry that was applied after `index` is remembered. */
@@ -33,13 +38,14 @@ export class RecentPuts {
       this.#ring.push(put);
       return;
     }
-    this.#byTag.delete((this.#ring[this.#oldest] as RecentPut)[0]);
+    const oldest = this.#ring[this.#oldest] as RecentPut;
+    if (this.#byTag.get(oldest[0]) === oldest) this.#byTag.delete(oldest[0]);
     this.#ring[this.#oldest] = put;
     this.#oldest = (this.#oldest + 1) % maxRecentPuts;
   }
 
   /** Returns the oldest first. */
   list(): RecentPut[] {
-    return [...this.#byTag.values()];
+    return [...this.#ring.slice(this.#oldest), ...this.#ring.slice(0, this.#oldest)];
   }
 }

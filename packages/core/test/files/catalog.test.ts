@@ -104,3 +104,11 @@ it("rejects a put entry before cluster version 3, or with the wrong length", () 
   for (let length = 6; length < data.length; length++)
     expect(decodeEnvelope(data.subarray(0, length)).kind).toBe("malformed");
 });
+
+it("applies a later put that has the tag of an earlier one", () => {
+  const { catalog, apply } = setUp();
+  apply(put(1, "a", 0));
+  const second = apply(put(1, "b", 1));
+  expect([apply(put(1, "b", 1)), catalog.find("b")?.id]).toEqual([second, second]);
+  expect(catalog.count).toBe(2);
+});
