@@ -1,12 +1,15 @@
 import { getBackoffMs, linkSignals, toAbortError } from "@octopii/common";
 import { isRpcError } from "@octopii/rpc";
 import type { Channel } from "@octopii/rpc/channel";
+import { packVersion } from "../protocol/envelope.js";
 import { getOutcome, isRetryable } from "../protocol/error-mapping.js";
 import { type PutRequest, putFileMethod, splitBytes } from "../protocol/file-methods.js";
+import { uploadName } from "../protocol/file-ref.js";
+import { versionMethod } from "../protocol/methods.js";
 import type { PutSource } from "../protocol/put-source.js";
-import { deadlineError, withOutcome } from "../protocol/retry.js";
+import { deadlineError, maxCallTimeoutMs, withOutcome } from "../protocol/retry.js";
 import { watchProgress } from "../protocol/watch-progress.js";
-import { CoreError } from "../types/errors.js";
+import { CoreError, isCoreError } from "../types/errors.js";
 import type { FileInfo, PutOptions } from "../types/files.js";
 import type { ClientContext } from "./client-context.js";
 
@@ -31,7 +34,8 @@ interface Attempt {
   readonly startedAt: number;
   /** The member that has received the request. Null while it waits in the channel. */
   address: string | null;
-  isEndSent: boolean;
+  /** Whether the node has been sent the end of a named file, and so may publish it at any time. */
+  mayTakeEffect: boolean;
 }
 
 /**
@@ -40,7 +44,8 @@ interface Attempt {
  *
  * A second node would take a resent put for a new call, and a frozen node may still wake up and
  * publish its own over a later write. A put is therefore resent only if its node has reported that
- * it failed, or has not been sent its end.
+ * it failed, or has not been sent its end. An upload can replace only equal content, and has no
+ * effect until a command stores its reference, so it is resent in any case.
  */
 export class ClientPutter {
   readonly #channel: Channel;
@@ -69,12 +74,32 @@ export class ClientPutter {
       };
       const { signal } = stop;
       const put = { request, source, onProgress, signal, attempt: null, acceptedAttempts: 0 };
-      return await this.#run(put, stop);
+      return await this.#run(put, stop).catch(async (error: unknown) => {
+        if (name !== uploadName || !(await this.#waitForUploads(put, error))) throw error;
+        return this.#run(put, stop);
+      });
     } catch (error) {
       throw options.signal?.aborted ? toAbortError(options.signal.reason) : error;
     } finally {
       unlink();
     }
+  }
+
+  /**
+   * A node without uploads refuses the empty name with an internal error. Checking the version
+   * beforehand would need the permission to propose, which a client that only uploads may lack.
+   * @returns Whether the upload may have met such a node, and the cluster has uploads now.
+   * @throws {CoreError} `UNAVAILABLE` with the members to upgrade.
+   */
+  async #waitForUploads(put: Put, error: unknown): Promise<boolean> {
+    if (!isCoreError(error, "OCTOPII_INTERNAL") || put.acceptedAttempts > 0) return false;
+    if (!put.source.isRepeatable) return false;
+    const timeoutMs = Math.min(put.request.timeoutMs, maxCallTimeoutMs);
+    const options = { timeoutMs, signal: put.signal, idempotent: true };
+    await this.#channel.call(versionMethod, packVersion, options).catch((cause: unknown) => {
+      throw withOutcome(cause, "failed");
+    });
+    return true;
   }
 
   async #run(put: Put, stop: AbortController): Promise<FileInfo> {
@@ -84,7 +109,7 @@ export class ClientPutter {
     let lastError: unknown;
     const onIdle = (part: number): void => {
       if (part < 1) return this.#leaveSilentNode(put, part);
-      const outcome = put.attempt?.isEndSent ? "unknown" : "failed";
+      const outcome = put.attempt?.mayTakeEffect ? "unknown" : "failed";
       const message = `The node did not respond to the put for ${timeoutMs} ms. Check the cluster, or raise timeoutMs.`;
       const isUnsent = lastError !== undefined && put.attempt?.address == null;
       const silence = new CoreError("OCTOPII_TIMEOUT", message, { outcome });
@@ -94,14 +119,19 @@ export class ClientPutter {
     try {
       for (let failures = 0; ; failures++) {
         const startedAt = clock.now();
-        const attempt = { stop: new AbortController(), startedAt, address: null, isEndSent: false };
+        const attempt = {
+          stop: new AbortController(),
+          startedAt,
+          address: null,
+          mayTakeEffect: false,
+        };
         try {
           return await this.#send(put, attempt);
         } catch (cause) {
           // RPC wraps the source's error, and cannot know that a put without its end has no effect.
           if (source.failure !== undefined) throw source.failure.error;
           signal.throwIfAborted();
-          lastError = attempt.isEndSent ? cause : withOutcome(cause, "failed");
+          lastError = attempt.mayTakeEffect ? cause : withOutcome(cause, "failed");
           if (!this.#mayResend(put, attempt, lastError)) throw lastError;
         }
         await retryTimers.sleep(getBackoffMs(failures, 1, maxBackoffMs), signal);
@@ -126,7 +156,7 @@ export class ClientPutter {
 
   /** Ends an attempt that can move, once the client has found that another member leads. */
   #leaveSilentNode({ attempt, source }: Put, idlePart: number): void {
-    if (idlePart < 0.5 || attempt?.address == null || attempt.isEndSent) return;
+    if (idlePart < 0.5 || attempt?.address == null || attempt.mayTakeEffect) return;
     if (!source.isRepeatable || attempt.address === this.#channel.preferredAddress) return;
     const message = `The node at ${attempt.address} does not respond.`;
     attempt.stop.abort(new CoreError("OCTOPII_UNAVAILABLE", message));
@@ -151,7 +181,7 @@ export class ClientPutter {
       for await (const reply of this.#channel.stream(putFileMethod, requests, { signal })) {
         const address = attempt.address ?? this.#channel.preferredAddress;
         this.#replies.set(address, (this.#replies.get(address) ?? 0) + 1);
-        if ("checksum" in reply) return reply;
+        if ("name" in reply) return reply as FileInfo;
         if (!isAccepted) put.acceptedAttempts++;
         isAccepted = true;
         accepted.resolve();
@@ -179,7 +209,7 @@ export class ClientPutter {
     attempt.address = this.#channel.preferredAddress;
     for await (const part of source.read(signal, accepted)) yield* splitBytes(part);
     signal.throwIfAborted();
-    attempt.isEndSent = true;
+    attempt.mayTakeEffect = request.name !== uploadName;
   }
 }
 

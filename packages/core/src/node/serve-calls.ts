@@ -2,6 +2,7 @@ import { Slab } from "@octopii/common";
 import type { Method } from "@octopii/rpc";
 import { canApply, handoverMethod } from "../cluster/leadership/handover.js";
 import { adminMethod } from "../protocol/admin-request.js";
+import { collectUploadsMethod, purgeUploadsMethod } from "../protocol/file-methods.js";
 import {
   barrierMethod,
   forwardMethod,
@@ -17,6 +18,7 @@ import {
 } from "../protocol/methods.js";
 import { serveSerialNumbers } from "../rpc/admin/revoke-certificate.js";
 import { runAdminRequest } from "../rpc/admin/run-admin-request.js";
+import { purgeUploads } from "../rpc/files/purge-uploads.js";
 import { prependCommit } from "../rpc/forwarded-commit.js";
 import { type BytesHandler, wrapBytesHandler, wrapHandler } from "../rpc/node-service.js";
 import type { Proposer } from "../rpc/proposer.js";
@@ -51,8 +53,19 @@ export function serveCalls(
   serve(revokedMethod, (options) => node.listRevokedCertificates(options));
   serve(purgeLogMethod, (options) => {
     const retries = life.createRetryContext(options);
-    return retries.run(() => purgeLogOnRequest(running, retries, proposer.propose.bind(proposer)));
+    return retries.run(async (limits) => {
+      await purgeUploads(running, limits);
+      return purgeLogOnRequest(running, retries, proposer.propose.bind(proposer));
+    });
   });
+  serve(purgeUploadsMethod, (options) =>
+    life.createRetryContext(options).run((limits) => purgeUploads(running, limits)),
+  );
+  const { uploads } = running;
+  if (uploads !== undefined)
+    serve(collectUploadsMethod, (options) =>
+      life.createRetryContext(options).run((limits) => uploads.purge(limits)),
+    );
   router.handle(
     adminMethod,
     wrapHandler((...call) => runAdminRequest(life, ...call)),

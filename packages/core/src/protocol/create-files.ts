@@ -18,6 +18,7 @@ import { callRules } from "./call-rules.js";
 import { isRetryable } from "./error-mapping.js";
 import { type FileRecord, maxNameBytes, toFileInfo } from "./file-entry.js";
 import type { FileCall, OpenRequest } from "./file-methods.js";
+import { isFileRef, uploadName } from "./file-ref.js";
 import type { PutSource } from "./put-source.js";
 import { checkCallOptions } from "./retry.js";
 import { withPutSource } from "./with-put-source.js";
@@ -25,6 +26,7 @@ import { withPutSource } from "./with-put-source.js";
 /** Runs valid calls: on this node, or for a client on any node. */
 export interface FileBackend {
   call(call: FileCall, signal: AbortSignal | undefined): Promise<unknown>;
+  /** With {@link uploadName}, it resolves with the reference as the name, and perhaps no more. */
   put(name: string, source: PutSource, options: PutOptions): Promise<FileInfo>;
   /** Yields as `openFileMethod` does. */
   open(request: OpenRequest, signal: AbortSignal): AsyncIterable<FileRecord | Uint8Array>;
@@ -46,14 +48,30 @@ const aName = rule(
   "a non-empty string of well-formed Unicode",
   (value) => typeof value === "string" && value !== "" && value.isWellFormed(),
 );
+const noRef = rule(
+  "a name that is no reference of files.upload()",
+  (value) => !isFileRef(value as string),
+);
 
 /** Returns the public API, which validates each call. Nodes and clients share it. */
 export function createFiles(backend: FileBackend, scheduler: Scheduler): Files {
   return {
+    async upload(source, options = {}) {
+      const call = "files.upload()";
+      const validate = (): void => checkCall(call, options, uploadRules);
+      const { name } = await withPutSource(
+        { call, scheduler, validate },
+        source,
+        options,
+        (content) => backend.put(uploadName, content, options),
+      );
+      return name;
+    },
     put(name, source, options = {}) {
       const call = "files.put()";
       const validate = (): void => {
         checkName(call, name);
+        checkArgument(call, "name", name, noRef);
         checkCall(call, options, putRules);
       };
       return withPutSource({ call, scheduler, validate }, source, options, (content) =>

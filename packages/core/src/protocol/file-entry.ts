@@ -20,6 +20,11 @@ export interface FileContent extends Pick<FileInfo, "size" | "checksum"> {
 export interface FileRecord extends FileInfo, FileContent {
   /** The node that ran the put. */
   readonly node: NodeId;
+  /**
+   * The cluster's time at which the grace of an upload began. Only this marks an upload, because an
+   * earlier release allowed any name.
+   */
+  readonly uploadedAt?: number;
 }
 
 export type StageEntry = { readonly type: "stage"; readonly tag: string } & Omit<FileRecord, "id">;
@@ -38,11 +43,16 @@ export interface PutEntry extends Omit<StageEntry, "type"> {
  * A put logs `stage`, and `publish` once a majority has the bytes, or else `drop`. Later entries
  * name an ID, so a duplicate cannot affect another put. `publish` repeats the size and checksum for
  * the backup, which may not have seen the `stage`. The `tag` of a `delete` names its call.
+ *
+ * The copies of a large upload may take longer than its grace, so `publish` restarts that. The first
+ * `key` sets the secret from which the cluster derives the names of uploads.
  */
 export type FileEntry =
   | StageEntry
   | PutEntry
-  | ({ readonly type: "publish"; readonly replace: boolean } & FileContent)
+  | ({ readonly type: "publish"; readonly replace: boolean } & FileContent &
+      Pick<FileRecord, "uploadedAt">)
+  | { readonly type: "key"; readonly key: string }
   | { readonly type: "drop" | "delete"; readonly id: string; readonly tag?: string };
 
 const matches = (pattern: RegExp, value: unknown): boolean =>
@@ -56,12 +66,16 @@ export const getStageIndex = (id: string): number => Number.parseInt(id, 10);
 export const getTag = (id: string): string => id.slice(-16);
 
 export function toFileRecord(index: number, entry: StageEntry | PutEntry): FileRecord {
-  const { tag, name, size, checksum, createdAt, node } = entry;
-  return { id: `${index}-${tag}`, name, size, checksum, createdAt, node };
+  const { tag, name, size, checksum, createdAt, node, uploadedAt } = entry;
+  const file = { id: `${index}-${tag}`, name, size, checksum, createdAt, node };
+  return uploadedAt === undefined ? file : { ...file, uploadedAt };
 }
 
-/** Returns an entry as a backup sees it, for which a `put` only publishes a file. */
-export function toBackedUpEntry(index: number, entry: FileEntry): Exclude<FileEntry, PutEntry> {
+export type BackedUpEntry = Exclude<FileEntry, { type: "put" | "key" }>;
+
+/** Returns an entry as a backup sees it: a `put` only publishes a file, and a `key` changes none. */
+export function toBackedUpEntry(index: number, entry: FileEntry): BackedUpEntry | null {
+  if (entry.type === "key") return null;
   if (entry.type !== "put") return entry;
   const { id, size, checksum } = toFileRecord(index, entry);
   return { type: "publish", id, size, checksum, replace: entry.replace };
@@ -83,17 +97,19 @@ export function isFileContent(value: unknown): value is FileContent {
 
 function isFileEntry(value: unknown): value is FileEntry {
   const fields = objectOrEmpty(value);
-  const { type, id, replace } = fields;
+  const { type, id, replace, key, uploadedAt = 0 } = fields;
+  if (type === "key") return matches(/^[\da-f]{64}$/, key);
   if (type === "drop" || type === "delete") return isFileId(id);
-  if (type === "publish") return isFileContent(value) && typeof replace === "boolean";
+  if (type === "publish")
+    return isFileContent(value) && typeof replace === "boolean" && Number.isSafeInteger(uploadedAt);
   return type === "stage" && describesFile(fields);
 }
 
 function describesFile(fields: Record<string, unknown>): boolean {
-  const { tag, name, createdAt, node } = fields;
+  const { tag, name, createdAt, node, uploadedAt = 0 } = fields;
   if (!matches(/^[\da-f]{16}$/, tag)) return false;
   if (typeof name !== "string" || name.length > maxNameBytes) return false;
-  return hasSizeAndChecksum(fields) && [createdAt, node].every(Number.isSafeInteger);
+  return hasSizeAndChecksum(fields) && [createdAt, node, uploadedAt].every(Number.isSafeInteger);
 }
 
 /** Returns the parts of an entry: `length u32`, that many bytes of JSON, and the content. */

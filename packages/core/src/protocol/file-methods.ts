@@ -18,7 +18,7 @@ import {
   type StreamMethod,
 } from "@octopii/rpc";
 import type { Consistency } from "../types/call-options.js";
-import type { FileInfo, PutProgress } from "../types/files.js";
+import type { FileInfo, PurgedUploads, PutProgress } from "../types/files.js";
 import { type FileContent, type FileRecord, isFileContent } from "./file-entry.js";
 import { defineCborMethod, defineNullaryMethod } from "./methods.js";
 
@@ -104,7 +104,8 @@ const noPrefix = new Uint8Array(0);
 
 /** Shows that the node has accepted a put, and is still running it. */
 export type Pulse = { readonly type: "pulse" };
-export type PutReply = Pulse | PutProgress | FileInfo;
+/** The result of an upload has only the name. */
+export type PutReply = Pulse | PutProgress | Pick<FileInfo, "name">;
 
 /**
  * Encodes a header as CBOR, and bytes as a 0 followed by them. CBOR would copy the bytes once more
@@ -154,6 +155,14 @@ export const putFileMethod: StreamMethod<PutRequest | Uint8Array, PutReply> = de
 /** See `Client.listMissingFilesAt`. */
 export const missingFilesMethod: Method<void, (FileInfo & { readonly isLost: boolean })[]> =
   defineNullaryMethod("octopii.file-missing");
+
+/** See `Client.purgeUploads`. */
+export const purgeUploadsMethod: Method<void, PurgedUploads> =
+  defineNullaryMethod("octopii.file-purge");
+
+/** Carries {@link purgeUploadsMethod} to the leader. */
+export const collectUploadsMethod: Method<void, PurgedUploads> =
+  defineNullaryMethod("octopii.file-collect");
 
 /** A file, and the member that is most likely to have it. */
 export type WantedFile = FileContent & { readonly node?: NodeId };

@@ -17,6 +17,7 @@ import {
   type StageEntry,
   toFileRecord,
 } from "../protocol/file-entry.js";
+import { refPrefix } from "../protocol/file-ref.js";
 import { type RecentPut, RecentPuts } from "./recent-puts.js";
 
 /** A constant, because replicas with different limits would diverge. */
@@ -25,6 +26,9 @@ export const maxFiles = 1_000_000;
 const sectionMarker = 2;
 /** Takes the place of {@link sectionMarker} once there has been a `put` entry. */
 const markerWithPuts = 3;
+/** Takes the place of both once there is a key for uploads. */
+const markerWithKey = 4;
+const defaultListLimit = 1_000;
 const recordsPerChunk = 500;
 
 export type CatalogChange =
@@ -42,14 +46,27 @@ export type CatalogChange =
 export interface CatalogView {
   readonly index: Index;
   readonly staged: readonly FileRecord[];
-  /** Sorted by name. */
+  /** In the order of `listPublished`. */
   readonly published: Iterable<FileRecord>;
   readonly recentPuts?: readonly RecentPut[];
+  readonly uploadKey?: string | undefined;
 }
+
+/** A clone shares the nodes of the tree, so it costs nothing for each file. */
+export type FilesByName = BTreeEx<string, FileRecord>;
 
 function compareNames(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
+}
+
+function listPage(tree: FilesByName, prefix: string, after: string, limit: number): FileRecord[] {
+  const files: FileRecord[] = [];
+  for (const [name, file] of tree.entries(after < prefix ? prefix : `${after}\0`)) {
+    if (files.length >= limit || !name.startsWith(prefix)) break;
+    files.push(file);
+  }
+  return files;
 }
 
 /**
@@ -69,17 +86,28 @@ export class FileCatalog {
    * replicated. It is kept here, because a start applies entries before the copies are known.
    */
   readonly unsaved: Map<string, FileRecord> = new Map();
+  #uploadKey: string | undefined;
   #recentPuts = new RecentPuts();
   #byId = new Map<string, FileRecord>();
   /** By tag, so that a resent `stage` finds its first attempt. */
   #staged = new Map<string, FileRecord>();
-  /** By name. A clone shares the nodes of the tree, so a view costs nothing for each file. */
-  #published = new BTreeEx<string, FileRecord>(undefined, compareNames);
+  #named: FilesByName = new BTreeEx(undefined, compareNames);
+  /** They have their own tree, so that a listing of the named files need not pass over them. */
+  #uploads: FilesByName = new BTreeEx(undefined, compareNames);
   readonly #listeners = new Set<(change: CatalogChange) => void>();
 
   /** The number of published files. */
   get count(): number {
-    return this.#published.size;
+    return this.#named.size + this.#uploads.size;
+  }
+
+  get uploadCount(): number {
+    return this.#uploads.size;
+  }
+
+  /** See `deriveFileRef`. It must not appear in a log message, a status or an error. */
+  get uploadKey(): string | undefined {
+    return this.#uploadKey;
   }
 
   /** Returns a staged or published file. */
@@ -89,7 +117,7 @@ export class FileCatalog {
 
   /** Returns the published file with this name. */
   find(name: string): FileRecord | undefined {
-    return this.#published.get(name);
+    return this.#uploads.get(name) ?? this.#named.get(name);
   }
 
   isStaged(id: string): boolean {
@@ -105,25 +133,32 @@ export class FileCatalog {
     return [...this.#staged.values()];
   }
 
-  list(prefix: string, after: string, limit: number): FileRecord[] {
-    const files: FileRecord[] = [];
-    for (const [name, file] of this.#published.entries(after < prefix ? prefix : `${after}\0`)) {
-      if (files.length >= limit || !name.startsWith(prefix)) break;
-      files.push(file);
-    }
-    return files;
+  /** Omits the uploads unless `prefix` asks for them, so that an application's sweep meets none. */
+  list(prefix: string, after = "", limit: number = defaultListLimit): FileRecord[] {
+    const named = listPage(this.#named, prefix, after, limit);
+    if (!prefix.startsWith(refPrefix)) return named;
+    const files = [...named, ...listPage(this.#uploads, prefix, after, limit)];
+    return files.sort((a, b) => compareNames(a.name, b.name)).slice(0, limit);
   }
 
-  /** Returns all published files, sorted by name. */
+  /** Returns the named files and then the uploads, each sorted by name. */
   listPublished(): FileRecord[] {
-    return this.#published.valuesArray();
+    return this.#named.valuesArray().concat(this.#uploads.valuesArray());
+  }
+
+  cloneUploads(): FilesByName {
+    return this.#uploads.clone();
   }
 
   view(): CatalogView {
-    const recentPuts = this.#recentPuts.list();
-    const tree = this.#published.clone();
-    const published = { [Symbol.iterator]: () => tree.values() };
-    return { index: this.index, staged: this.listStaged(), published, recentPuts };
+    const trees = [this.#named.clone(), this.cloneUploads()];
+    return {
+      index: this.index,
+      staged: this.listStaged(),
+      published: { [Symbol.iterator]: () => trees.values().flatMap((tree) => tree.values()) },
+      recentPuts: this.#recentPuts.list(),
+      uploadKey: this.#uploadKey,
+    };
   }
 
   /** The listener runs while entries are applied, and must not throw. */
@@ -142,14 +177,22 @@ export class FileCatalog {
     this.index = index;
     if (entry.type === "stage") return this.#stage(entry);
     if (entry.type === "put") return this.#put(entry);
+    if (entry.type === "key") {
+      this.#uploadKey ??= entry.key;
+      return "";
+    }
     const file = this.#byId.get(entry.id);
     if (file === undefined) return "";
     const isStaged = this.isStaged(file.id);
-    if (entry.type === "publish") return isStaged ? this.#publish(file, entry.replace) : file.id;
+    if (entry.type === "publish") {
+      if (!isStaged) return file.id;
+      const { replace, uploadedAt } = entry;
+      return this.#publish(uploadedAt === undefined ? file : { ...file, uploadedAt }, replace);
+    }
     if (isStaged !== (entry.type === "drop")) return "";
     if (isStaged) this.#staged.delete(getTag(file.id));
     else {
-      this.#published.delete(file.name);
+      this.#getTree(file).delete(file.name);
       this.bytes -= file.size;
     }
     this.#forget(file, entry.tag);
@@ -178,7 +221,6 @@ export class FileCatalog {
     let result = "full";
     if (this.#hasRoomFor(name)) {
       const file = toFileRecord(this.index, entry);
-      this.#byId.set(file.id, file);
       this.unsaved.set(file.id, file);
       result = this.#publish(file, entry.replace, entry.bytes);
     }
@@ -198,11 +240,16 @@ export class FileCatalog {
       this.#forget(file);
       return "exists";
     }
-    this.#published.set(file.name, file);
+    this.#byId.set(file.id, file);
+    this.#getTree(file).set(file.name, file);
     this.bytes += file.size - (old?.size ?? 0);
     if (old !== undefined) this.#forget(old);
     this.#emit({ type: "published", file, bytes });
     return file.id;
+  }
+
+  #getTree({ uploadedAt }: FileRecord): FilesByName {
+    return uploadedAt === undefined ? this.#named : this.#uploads;
   }
 
   #forget(file: FileRecord, tag?: string): void {
@@ -221,7 +268,7 @@ export class FileCatalog {
    */
   async restore(reader: ChunkReader): Promise<void> {
     const marker = await reader.peek();
-    if (marker !== sectionMarker && marker !== markerWithPuts) return;
+    if (marker !== sectionMarker && marker !== markerWithPuts && marker !== markerWithKey) return;
     const index = readU64(await reader.expect(9), 1);
     const next = new FileCatalog();
     await readList<FileRecord>(reader, (file) => {
@@ -230,19 +277,25 @@ export class FileCatalog {
     });
     await readList<FileRecord>(reader, (file) => {
       if (index <= this.index) return;
-      next.#published.set(file.name, file);
+      next.#getTree(file).set(file.name, file);
       next.#byId.set(file.id, file);
       next.bytes += file.size;
     });
-    if (marker === markerWithPuts)
+    if (marker !== sectionMarker)
       await readList<RecentPut>(reader, (put) => next.#recentPuts.add(put));
+    if (marker === markerWithKey)
+      await readList<string>(reader, (key) => {
+        next.#uploadKey = key;
+      });
     if (index <= this.index) return;
     this.index = index;
     this.unsaved.clear();
     this.#recentPuts = next.#recentPuts;
     this.bytes = next.bytes;
     this.#staged = next.#staged;
-    this.#published = next.#published;
+    this.#named = next.#named;
+    this.#uploads = next.#uploads;
+    this.#uploadKey = next.#uploadKey;
     this.#byId = next.#byId;
     this.#emit({ type: "restored" });
   }
@@ -250,19 +303,22 @@ export class FileCatalog {
 
 /**
  * Encodes nothing before the first file entry. Afterwards: `marker u8, index u64`, the staged
- * files, the published ones, and any recent puts. Each list is a series of chunks, the last one
- * empty, and a chunk is `length u32, JSON array`.
+ * files, the published ones, and what the marker adds: the recent puts, and the key. Each list is a
+ * series of chunks, the last one empty, and a chunk is `length u32, JSON array`.
  */
 export function* encodeCatalog(view: CatalogView): Generator<Uint8Array> {
-  const { index, staged, published, recentPuts = [] } = view;
+  const { index, staged, published, recentPuts = [], uploadKey } = view;
   if (index === 0) return;
+  let marker = recentPuts.length > 0 ? markerWithPuts : sectionMarker;
+  if (uploadKey !== undefined) marker = markerWithKey;
   const header = new Uint8Array(9);
-  header[0] = recentPuts.length > 0 ? markerWithPuts : sectionMarker;
+  header[0] = marker;
   writeU64(header, 1, index);
   yield header;
   yield* encodeList(staged);
   yield* encodeList(published);
-  if (recentPuts.length > 0) yield* encodeList(recentPuts);
+  if (marker !== sectionMarker) yield* encodeList(recentPuts);
+  if (uploadKey !== undefined) yield* encodeList([uploadKey]);
 }
 
 function* encodeList(items: Iterable<unknown>): Generator<Uint8Array> {

@@ -31,7 +31,7 @@ export interface PutProgress {
  */
 export type FileSource = Uint8Array | AsyncIterable<Uint8Array> | Blob | Request;
 
-/** Options of the calls that store a file. A file that fails a check is never published. */
+/** Options of {@link Files.upload}. A file that fails a check is never published. */
 export interface UploadOptions {
   /**
    * A larger file fails with `TOO_LARGE`, and before it is read if its size is known. Default: 64 GiB.
@@ -74,7 +74,10 @@ export interface OpenFileOptions extends FileReadOptions {
 
 /** Options of {@link Files.list}. */
 export interface ListFilesOptions extends FileReadOptions {
-  /** Lists only the names that start with this text. Default: all. */
+  /**
+   * Lists only the names that start with this text. Uploads are listed only if it starts with
+   * `octopii-file-`. Default: all named files.
+   */
   readonly prefix?: string;
   /** Lists the names after this one. Pass the last name of the previous page. */
   readonly after?: string;
@@ -93,7 +96,19 @@ export interface ListFilesOptions extends FileReadOptions {
  */
 export interface Files {
   /**
-   * Stores a file. Resolves once a majority of the voters has fsynced it and its name has
+   * Stores a file for a typed state machine, as {@link put} does, and resolves with its reference.
+   * Store that string anywhere in the state, and use it as the file's name. The cluster deletes the
+   * file once the state does not contain the string, and `files.graceMs` of the definition has
+   * passed since the upload.
+   *
+   * Equal content gives an equal reference in one cluster and its restored backups. A reference
+   * cannot be computed from a checksum. Uploading again is always safe, and repairs a lost file.
+   * @throws {CoreError} as {@link put} does, or `STATE_MACHINE_MISMATCH` if the cluster runs a store
+   *   or a hand-written state machine.
+   */
+  upload(source: FileSource, options?: UploadOptions): Promise<string>;
+  /**
+   * Stores a file under a name, which must not have the form of an upload's reference. Resolves once a majority of the voters has fsynced it and its name has
    * committed. The other members fetch it in the background. If a client's node fails, the put moves
    * to another one, unless its end was sent or its stream cannot be read again. Putting the same
    * content again is safe.
@@ -119,8 +134,16 @@ export interface Files {
   /**
    * Deletes a file. The members free its space once their readers and the backup are done with it.
    * @returns Whether there was a file.
+   * @throws {CoreError} `INVALID_INPUT` for an upload, unless it is lost.
    */
   delete(name: string, options?: Omit<FileReadOptions, "consistency">): Promise<boolean>;
+}
+
+/** The uploads that a purge has found without a reference in the state. */
+export interface PurgedUploads {
+  readonly deletedCount: number;
+  /** How many remain, because they are younger than `files.graceMs`. */
+  readonly youngCount: number;
 }
 
 /** The replicated files, as one node sees them. */

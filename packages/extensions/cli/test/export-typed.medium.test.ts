@@ -157,3 +157,14 @@ it("refuses a hand-written machine", async () => {
       failure(2, "hand-written"),
     );
 });
+
+it("purges a typed machine, and counts the uploads that are too young for that", async () => {
+  const service = await Service.create(ledger, [1]);
+  await service.start([1]);
+  await service.getNode(1).files.upload(Buffer.from("a"));
+  expect(await octopii("data", "purge")).toMatchObject({
+    code: 0,
+    stdout:
+      "Unused uploads: 0 deleted, 1 kept until their grace has passed.\nNode 1 dropped its log and older snapshots.\n",
+  });
+});

@@ -78,7 +78,19 @@ export class Timekeeper implements Feature {
    * @throws {CoreError} `UNAVAILABLE` if too few voters respond.
    */
   waitUntilCurrent(): Promise<void> | undefined {
-    if (this.isCurrent()) return undefined;
+    return this.isCurrent() ? undefined : this.#refresh();
+  }
+
+  /**
+   * Resolves with the current cluster time, whether or not the application needs it.
+   * @throws {CoreError} `UNAVAILABLE` if too few voters respond.
+   */
+  async readCurrent(): Promise<number> {
+    if (this.now() === null || !this.#hasWaited || !this.#clock.isCurrent) await this.#refresh();
+    return this.#clock.now() as number;
+  }
+
+  #refresh(): Promise<void> {
     return this.#requestReports().then(() => {
       if (this.#clock.isCurrent) return;
       const message = "Too few voters have reported their clocks to this node. Retry.";

@@ -1,5 +1,6 @@
 import { getErrorMessage, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
+import type { Timekeeper } from "../../cluster/time/timekeeper.js";
 import type { NodeParts } from "../../context/node-parts.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import { type HoldRequest, type HoldState, holdMethod } from "../../protocol/file-methods.js";
@@ -9,6 +10,7 @@ import type { PutProgress } from "../../types/files.js";
 
 export interface FileParts extends NodeParts {
   readonly files: FileKeeper;
+  readonly timekeeper: Timekeeper;
 }
 
 export interface PutLimits {

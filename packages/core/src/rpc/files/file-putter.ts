@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
-import { orAborted, quoteStart, Semaphore, toAbortError } from "@octopii/common";
+import { orAborted, Semaphore, toAbortError } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
 import type { Lifecycle } from "../../context/lifecycle.js";
-import { encodeFileEntry, orderVersion } from "../../protocol/envelope.js";
+import { encodeFileEntry, orderVersion, packVersion } from "../../protocol/envelope.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import {
   type FileContent,
@@ -11,6 +11,8 @@ import {
   type StageEntry,
   toFileInfo,
 } from "../../protocol/file-entry.js";
+import { createExistsError } from "../../protocol/file-errors.js";
+import { deriveFileRef, uploadName } from "../../protocol/file-ref.js";
 import type { PutSource } from "../../protocol/put-source.js";
 import {
   type AttemptLimits,
@@ -118,26 +120,27 @@ export class FilePutter {
     const tag = this.createTag();
     let received: Received | undefined;
     try {
-      await this.#expectVersion(parts, limits);
+      if (name === uploadName && parts.group.executor === undefined) throw createUntypedError();
+      await this.#expectVersion(parts, name === uploadName ? packVersion : orderVersion, limits);
       received = await this.#receive(parts, tag, source, limits);
       const { bytes, ...content } = received;
       const turns = bytes === undefined ? this.#largeTurns : this.#smallTurns;
       await this.#waitForTurn(turns, limits);
-      const createdAt = Math.floor(clock.wallTime());
-      const stage: StageEntry = {
-        type: "stage",
-        tag,
-        name,
-        ...content,
-        createdAt,
-        node: config.id,
-      };
       try {
+        const stage: StageEntry = {
+          type: "stage",
+          tag,
+          name,
+          ...content,
+          createdAt: Math.floor(clock.wallTime()),
+          node: config.id,
+          ...(name === uploadName && (await this.#describeUpload(parts, content, limits))),
+        };
         await this.#replicate(parts, stage, bytes, options, limits);
+        return toFileInfo(stage);
       } finally {
         turns.release();
       }
-      return toFileInfo(stage);
     } catch (error) {
       if (received !== undefined && received.bytes === undefined)
         await this.#watchDisk(parts, limits, () => parts.files.copies.discard(tag)).catch(ignore);
@@ -146,10 +149,40 @@ export class FilePutter {
   }
 
   /** An older member would reject the entries without an alarm, and so lack the catalog. */
-  async #expectVersion({ group }: FileParts, { timeoutMs, signal }: PutLimits): Promise<void> {
-    if (group.addressBook.version.current >= orderVersion) return;
-    const attempts = this.#life.createRetryContext({ timeoutMs, signal });
-    await attempts.run(async () => this.#proposer.expectClusterVersion(orderVersion));
+  async #expectVersion({ group }: FileParts, version: number, limits: PutLimits): Promise<void> {
+    if (group.addressBook.version.current >= version) return;
+    await this.#retry(limits, async () => this.#proposer.expectClusterVersion(version));
+  }
+
+  #retry<Result>(
+    { timeoutMs, signal }: PutLimits,
+    attempt: (limits: AttemptLimits) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#life.createRetryContext({ timeoutMs, signal }).run(attempt, new RetryState(true));
+  }
+
+  /** The cluster's first upload logs the key. If several do so at once, the first entry counts. */
+  async #describeUpload(
+    parts: FileParts,
+    { checksum }: Received,
+    limits: PutLimits,
+  ): Promise<{ name: string; uploadedAt: number }> {
+    const { raft, stateMachine } = parts.group;
+    if (stateMachine.files.uploadKey === undefined) {
+      const key = this.#life.context.dependencies.random.bytes(32).toHex();
+      await this.commit({ type: "key", key }, limits).catch((error: unknown) => {
+        throw withOutcome(error, "failed");
+      });
+      await this.#retry(limits, (left) => raft.readIndex(left));
+    }
+    const name = deriveFileRef(stateMachine.files.uploadKey as string, checksum);
+    return { name, uploadedAt: await this.#getUploadTime(parts, limits) };
+  }
+
+  /** A wrong clock may be holding the cluster's time back, which must not shorten the grace. */
+  async #getUploadTime({ timekeeper }: FileParts, limits: PutLimits): Promise<number> {
+    const time = await this.#retry(limits, () => timekeeper.readCurrent());
+    return Math.ceil(time + timekeeper.maxLagMs);
   }
 
   /** During an outage, each batch of a long queue would otherwise wait for a timeout of its own. */
@@ -220,6 +253,7 @@ export class FilePutter {
   ): Promise<void> {
     const { group, files } = parts;
     const { tag, name, size, checksum, node } = stage;
+    const isUpload = stage.uploadedAt !== undefined;
     const publishing = new RetryState(true);
     let id: string | undefined;
     files.claims.add(tag);
@@ -237,9 +271,7 @@ export class FilePutter {
       if (id === "full") throw createFullError();
       // Raft changes its configuration after a whole batch of entries, and so after the catalog.
       if (group.raft.status().appliedIndex < getStageIndex(id))
-        await this.#life
-          .createRetryContext({ timeoutMs: limits.timeoutMs, signal: limits.signal })
-          .run((left) => group.raft.readIndex(left), new RetryState(true));
+        await this.#retry(limits, (left) => group.raft.readIndex(left));
       // `publish` decides, but a conflict that is known now saves the copies.
       if (!replace && (group.stateMachine.files.find(name)?.checksum ?? checksum) !== checksum)
         throw createExistsError(name);
@@ -251,7 +283,8 @@ export class FilePutter {
       };
       const request = { ...file, node, ...(bytes && { bytes }) };
       await collectMajority(parts, request, { ...limits, onProgress });
-      const publish = { type: "publish", ...file, replace } as const;
+      const upload = isUpload && { uploadedAt: await this.#getUploadTime(parts, limits) };
+      const publish = { type: "publish", ...file, replace, ...upload } as const;
       const result = await this.commit(publish, limits, publishing);
       if (result === "exists") throw createExistsError(name);
       if (result !== id) throw createDroppedError();
@@ -262,7 +295,8 @@ export class FilePutter {
       // If this entry is lost, the leader drops the file itself; see `dropAbandoned`.
       if (id !== undefined && id !== "full")
         this.commit({ type: "drop", id }, { timeoutMs: limits.timeoutMs }).catch(ignore);
-      throw withOutcome(error, publishing.outcome);
+      // An upload has no effect until a command stores the reference, which this caller lacks.
+      throw withOutcome(error, isUpload ? "failed" : publishing.outcome);
     } finally {
       files.claims.delete(tag);
       this.#life.pending.end();
@@ -273,10 +307,10 @@ export class FilePutter {
 const createFullError = (): CoreError =>
   new CoreError("OCTOPII_NO_SPACE", `The cluster has ${maxFiles} files, its limit. Delete some.`);
 
-const createExistsError = (name: string): CoreError =>
+const createUntypedError = (): CoreError =>
   new CoreError(
-    "OCTOPII_CORE_FILE_EXISTS",
-    `The file ${quoteStart(name)} exists with other content. Use another name, or pass replace: true.`,
+    "OCTOPII_STATE_MACHINE_MISMATCH",
+    "files.upload() needs a state machine from defineStateMachine(), in whose state it can find the references. Use files.put().",
   );
 
 const createDroppedError = (): CoreError =>

@@ -1,8 +1,9 @@
-import { linkSignals, quoteStart, settlesWithin } from "@octopii/common";
+import { linkSignals, settlesWithin } from "@octopii/common";
 import { listMembers } from "@octopii/raft";
 import type { Lifecycle } from "../../context/lifecycle.js";
 import type { FileBackend } from "../../protocol/create-files.js";
 import { type FileRecord, toFileInfo } from "../../protocol/file-entry.js";
+import { createNotFoundError, createUndeletableError } from "../../protocol/file-errors.js";
 import type { FileCall, FileRequest, OpenRequest } from "../../protocol/file-methods.js";
 import type { PutSource } from "../../protocol/put-source.js";
 import { type AttemptLimits, type RetryContext, RetryState } from "../../protocol/retry.js";
@@ -12,8 +13,6 @@ import { CoreError, createOpenTimeoutError, isCoreError } from "../../types/erro
 import type { FileInfo, PutOptions } from "../../types/files.js";
 import type { FileParts } from "./collect-majority.js";
 import type { FilePutter } from "./file-putter.js";
-
-const defaultListLimit = 1_000;
 
 /** Runs the calls on files that are made on this node, or sent to it by a client. */
 export class NodeFiles implements FileBackend {
@@ -32,7 +31,7 @@ export class NodeFiles implements FileBackend {
   }
 
   async call(call: FileCall, signal: AbortSignal | undefined): Promise<unknown> {
-    const { type, name, after = "", limit = defaultListLimit } = call;
+    const { type, name, after, limit } = call;
     const attempts = this.#createAttempts(call, signal);
     for (;;) {
       const catalog = await attempts.run(
@@ -43,6 +42,9 @@ export class NodeFiles implements FileBackend {
       const file = catalog.find(name);
       if (type === "stat") return file && toFileInfo(file);
       if (file === undefined) return false;
+      // A lost file blocks changes of voters, so an operator must be able to delete it.
+      if (file.uploadedAt !== undefined && !this.#life.expectRunning(true).files.isLost(file.id))
+        throw createUndeletableError();
       if (await this.#delete(catalog, file.id, attempts.limits)) return true;
     }
   }
@@ -81,7 +83,9 @@ export class NodeFiles implements FileBackend {
     const attempts = this.#createAttempts(request, signal);
     const attempt = async (limits: AttemptLimits) => {
       const file = (await this.#catchUp(request, limits)).find(name);
-      if (file === undefined || file.id !== (request.id ?? file.id))
+      // Uploading the same content again replaces the ID, but not the bytes.
+      const id = file?.uploadedAt === undefined ? request.id : undefined;
+      if (file === undefined || file.id !== (id ?? file.id))
         throw createNotFoundError(name, request.id !== undefined);
       const range = { start, end: Math.min(last + 1, file.size), signal };
       return this.#beginRead(file, range, attempts.limits).catch(async (error: unknown) => {
@@ -157,11 +161,6 @@ export class NodeFiles implements FileBackend {
     else await group.raft.readIndex({ lease: consistency === "lease", ...limits });
     return group.stateMachine.files;
   }
-}
-
-function createNotFoundError(name: string, wasOpen: boolean): CoreError {
-  const problem = wasOpen ? "was deleted or replaced while it was read" : "does not exist";
-  return new CoreError("OCTOPII_CORE_FILE_NOT_FOUND", `The file ${quoteStart(name)} ${problem}.`);
 }
 
 const createChangedError = (cause: CoreError): CoreError =>

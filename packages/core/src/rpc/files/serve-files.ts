@@ -21,6 +21,7 @@ import {
   type PutRequest,
   putFileMethod,
 } from "../../protocol/file-methods.js";
+import { refPrefix, uploadName } from "../../protocol/file-ref.js";
 import { CoreError } from "../../types/errors.js";
 import type { Files, PutOptions, PutProgress } from "../../types/files.js";
 import type { NodeOperation } from "../../types/operation.js";
@@ -62,7 +63,8 @@ export function serveFiles(node: FileParts, backend: FileBackend, expectOpen: ()
   );
   router.handleStream(putFileMethod, (requests, context) =>
     respond(requests, (request, rest) => {
-      permit(context, "putFile", (request as PutRequest).name);
+      const { name } = request as PutRequest;
+      permit(context, "putFile", name === uploadName ? refPrefix : name);
       // The client starts to use up its stream at the first reply, so a refusal must precede that.
       expectOpen();
       const call = { files, scheduler: node.scheduler, signal: context.signal };
@@ -126,8 +128,11 @@ async function* put(
     timer?.cancel();
     wake();
   };
-  const options = { replace, timeoutMs, signal, ...(wantsProgress && !isQuiet && { onProgress }) };
-  const result = files.put(name, source, options as PutOptions);
+  const options = { timeoutMs, signal, ...(wantsProgress && !isQuiet && { onProgress }) };
+  const result =
+    name === uploadName
+      ? files.upload(source, options as PutOptions).then((ref) => ({ name: ref }))
+      : files.put(name, source, { ...options, replace } as PutOptions);
   if (Number.isFinite(pulseMs)) pulse(wantsProgress === true);
   result.then(onSettled, onSettled);
   while (!isSettled || latest.size > 0) {

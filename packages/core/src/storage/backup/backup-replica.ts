@@ -10,7 +10,7 @@ import {
 import { decodeConfigurationChange } from "@octopii/raft/internal";
 import { AddressBook, encodeSnapshotFile } from "@octopii/raft-server/internal";
 import { decodeEnvelope, encodePlain } from "../../protocol/envelope.js";
-import { type FileEntry, type FileRecord, toBackedUpEntry } from "../../protocol/file-entry.js";
+import { type BackedUpEntry, type FileRecord, toBackedUpEntry } from "../../protocol/file-entry.js";
 import { splitBytes } from "../../protocol/file-methods.js";
 import { adaptForRaft } from "../../replication/raft-adapter.js";
 import { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
@@ -69,7 +69,7 @@ export class BackupReplica {
   }
 
   /** Returns null unless an entry changes the replicated files. */
-  decodeFileEntry({ index, kind, data }: Entry): FileEntry | null {
+  decodeFileEntry({ index, kind, data }: Entry): BackedUpEntry | null {
     const envelope = kind === "command" ? decodeEnvelope(data) : null;
     return envelope?.kind === "file" ? toBackedUpEntry(index, envelope.entry) : null;
   }

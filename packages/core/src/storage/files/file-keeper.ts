@@ -291,6 +291,11 @@ export class FileKeeper implements Feature {
     return { count, bytes, missingCount: missing.size, missingBytes, lostCount, isComplete };
   }
 
+  /** Whether no member could deliver a file, although all responded. */
+  isLost(id: string): boolean {
+    return this.#missing.lost.has(id);
+  }
+
   /** Lists published files of which this node has no intact copy, the lost ones first. */
   listMissing(limit: number): (FileInfo & { readonly isLost: boolean })[] {
     const { lost } = this.#missing;

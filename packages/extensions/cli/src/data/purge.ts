@@ -3,9 +3,12 @@ import { fetchLeaderStatus } from "../client/leader-status.js";
 import type { Invocation } from "../command/command.js";
 import { describeError } from "../errors.js";
 import { printResult } from "../terminal/output.js";
+import { isOtherMachine } from "./calls.js";
 
 /** Each member waits for the backup and writes a snapshot. */
 const purgeTimeoutMs = 60_000;
+/** A node of a cluster below this version may not know uploads. */
+const uploadVersion = 3;
 const remainingCopies = `Backups and the free pages of an LMDB file may still hold deleted values.
 To clear an LMDB file, stop its node, delete the folder "state" in the data
 directory, and start the node. Do this for one node at a time.
@@ -14,27 +17,40 @@ had an idempotency key. If a result held a deleted value, purge again after that
 `;
 
 /**
- * Drops the change history, and then the log and the older snapshots of every member.
+ * Drops a store's change history or a typed machine's unused uploads, and then the log and the
+ * older snapshots of every member.
  * @returns The exit code.
  */
 export async function purgeData(invocation: Invocation): Promise<number> {
-  const revision = await withAdmin(invocation, ({ client }) => client.purgeHistory());
+  const revision = await withAdmin(invocation, ({ client }) => client.purgeHistory()).catch(
+    (error: unknown) => {
+      if (!isOtherMachine(error)) throw error;
+    },
+  );
   return withCluster(invocation, async (call) => {
     const { client, timeoutMs, json, io } = call;
+    const limits = { timeoutMs: timeoutMs ?? purgeTimeoutMs };
     const purgeMember = async (id: number, address: string | null) => {
       if (address === null) return { id, address, error: "Its address is unknown." };
       try {
-        await client.purgeLogAt(address, { timeoutMs: timeoutMs ?? purgeTimeoutMs });
+        await client.purgeLogAt(address, limits);
         return { id, address, error: null };
       } catch (error) {
         return { id, address, error: describeError(error) };
       }
     };
     const status = await fetchLeaderStatus(call);
+    const hasUploads = status.isTyped && (status.clusterVersion ?? 1) >= uploadVersion;
+    const uploads = hasUploads ? await client.purgeUploads(limits) : undefined;
     const members = await Promise.all(status.members.map((m) => purgeMember(m.id, m.address)));
-    if (json) printResult(call, { revision, members });
+    if (json) printResult(call, { revision, uploads, members });
     else {
-      io.stdout.write(`Dropped the history up to revision ${revision}.\n`);
+      if (revision !== undefined)
+        io.stdout.write(`Dropped the history up to revision ${revision}.\n`);
+      if (uploads !== undefined)
+        io.stdout.write(
+          `Unused uploads: ${uploads.deletedCount} deleted, ${uploads.youngCount} kept until their grace has passed.\n`,
+        );
       for (const { id, error } of members) {
         if (error === null) io.stdout.write(`Node ${id} dropped its log and older snapshots.\n`);
         else io.stderr.write(`octopii: Node ${id} may still have deleted values: ${error}\n`);

@@ -1,0 +1,30 @@
+import type { NodeParts } from "../../context/node-parts.js";
+import { collectUploadsMethod } from "../../protocol/file-methods.js";
+import type { AttemptLimits } from "../../protocol/retry.js";
+import type { UploadCollector } from "../../storage/files/upload-collector.js";
+import type { PurgedUploads } from "../../types/files.js";
+import type { Forwarder } from "../forwarder.js";
+
+interface PurgeParts extends NodeParts {
+  readonly forwarder: Forwarder;
+  readonly uploads: UploadCollector | undefined;
+}
+
+/** Makes the leader delete the unused uploads that are past their grace. Makes one attempt. */
+export async function purgeUploads(
+  { group, forwarder, uploads }: PurgeParts,
+  limits: AttemptLimits,
+): Promise<PurgedUploads> {
+  await group.raft.readIndex(limits);
+  // A leader of an older release lacks the method, but its cluster has no uploads either.
+  if (uploads === undefined || group.stateMachine.files.uploadCount === 0)
+    return { deletedCount: 0, youngCount: 0 };
+  const call = {
+    method: collectUploadsMethod,
+    request: undefined,
+    runHere: (left: AttemptLimits) => uploads.purge(left),
+    context: undefined,
+    onLeaderChange: "abandon",
+  } as const;
+  return forwarder.run(call, limits);
+}
