@@ -39,7 +39,7 @@ export class RequestGate {
   readonly #waiters = new Set<Waiter>();
   #window = maxRequests;
   #running = 0;
-  /** Counts the reductions. Requests that fail together show one fault, so only the first counts. */
+  /** Counts the reductions. Requests that fail together show one fault, so only one counts. */
   #round = 0;
   #pause: Timer | null = null;
   #outageMs = 0;
