@@ -26,6 +26,9 @@ export async function createNatsCluster(
       server_name: `nats-${at + 1}`,
       listen,
       tls,
+      // By default, a server disconnects a client that has 64 MiB of downloads outstanding.
+      max_pending: 1024 ** 3,
+      write_deadline: "60s",
       jetstream: { store_dir: home, sync_interval: "always" },
       cluster: { name: "bench", listen: routeAddresses[at], routes, tls },
     };

@@ -172,8 +172,13 @@ export interface HoldState extends Pick<PutProgress, "bytes" | "isDurable"> {
   /** Set if the member first has to store this many bytes of earlier puts. */
   readonly backlogBytes?: number;
 }
-/** `end` is exclusive. */
-export type CopyRequest = FileContent & { readonly start: number; readonly end: number };
+export interface CopyRequest extends FileContent {
+  readonly start: number;
+  /** Exclusive. */
+  readonly end: number;
+  /** Whether the reader is one of a limited number, unlike a download, and may get large chunks. */
+  readonly isBulk?: boolean;
+}
 
 /** The ID becomes a path, so it is checked even though a member has sent it. */
 function checkContent<Request extends FileContent>(value: unknown): Request {

@@ -122,7 +122,7 @@ export class NodeFiles implements FileBackend {
     const begin = async (isReversed: boolean) => {
       const stop = new AbortController();
       linkSignals(stop, range.signal);
-      const chunks = files.reader.read(file, { ...range, signal: stop.signal, isReversed });
+      const chunks = files.reader.read(file, { ...range, signal: stop.signal, isReversed, isBulk: false });
       reads.set(chunks, stop);
       const { done, value } = await chunks.next();
       return { file, chunks, first: done ? [] : [value] };

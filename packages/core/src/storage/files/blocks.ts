@@ -73,7 +73,7 @@ export class BlockReader {
     const stored = Buffer.allocUnsafeSlow(length + (endsBlock ? crcBytes : 0));
     const [count] = await Promise.all([
       this.#copy.read(stored, locate(from)),
-      this.#loadTable(first, last),
+      from % blockBytes === 0 && endsBlock ? null : this.#loadTable(first, last),
     ]);
     if (count < stored.length) return null;
     const isIntact = (): boolean => {
@@ -91,7 +91,8 @@ export class BlockReader {
   }
 
   async #loadTable(first: number, last: number): Promise<void> {
-    if (this.#size <= pieceBytes || !this.#hasTable || this.#getCrc(last) !== undefined) return;
+    const isLoaded = [Math.max(0, first - 1), last].every((one) => this.#getCrc(one) !== undefined);
+    if (!this.#hasTable || isLoaded) return;
     const pieces = Math.ceil(this.#size / pieceBytes);
     const firstPiece = Math.max(0, first - 1);
     const count = Math.min(maxLoadedCrcs, Math.ceil(this.#end / pieceBytes) - firstPiece);

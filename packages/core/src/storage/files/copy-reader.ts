@@ -18,6 +18,8 @@ interface ReadOptions {
   readonly signal?: AbortSignal | undefined;
   /** Whether to ask the members in the opposite order, which ends with this node. */
   readonly isReversed?: boolean;
+  /** As in {@link CopyRequest}. Default: true. */
+  readonly isBulk?: boolean;
 }
 
 interface CopyReaderOwner {
@@ -31,11 +33,12 @@ interface CopyReaderOwner {
 }
 
 /**
- * A read starts with one piece at a time, and takes this many while its caller consumes a block
- * within {@link fastBlockMs}. Larger chunks cost less CPU. But a paused caller keeps its chunk, and
- * a put sees its progress over a slow link only in whole chunks.
+ * The pieces in a read's first chunks, and in those after its caller has consumed a block within
+ * {@link fastBlockMs}. A slower caller gets one at a time. Larger chunks cost less CPU. But a paused
+ * download keeps its chunk, and a put sees its progress over a slow link only in whole messages.
  */
-const fastPieces = 4;
+const downloadPieces = { first: 1, fast: 4 };
+const bulkPieces = { first: 8, fast: 16 };
 const fastBlockMs = 200;
 const retryMs = 200;
 const maxRetries = 50;
@@ -70,7 +73,7 @@ export class CopyReader {
     const { id, size, checksum, node } = file;
     const { config, group, scheduler } = this.#node;
     const { cleaner, closed } = this.#owner;
-    const { end = size, signal } = options;
+    const { end = size, signal, isBulk = true } = options;
     const ownId = config.id;
     /** The members that have failed at the current offset. */
     const failures = new Map<NodeId, unknown>();
@@ -93,7 +96,7 @@ export class CopyReader {
           await sleep(scheduler, retryMs, signal);
           continue;
         }
-        const request = { id, size, checksum, start, end };
+        const request = { id, size, checksum, start, end, isBulk };
         try {
           const chunks =
             member === ownId ? this.readOwn(request) : this.#fetch(member, request, signal);
@@ -119,7 +122,7 @@ export class CopyReader {
    * Reads this node's copy. Once it is open, the read needs nothing else, and outlives the node.
    * @throws {CoreError} `FILE_LOST` where the copy is missing or damaged.
    */
-  async *readOwn({ start, end, ...file }: CopyRequest): Bytes {
+  async *readOwn({ start, end, isBulk, ...file }: CopyRequest): Bytes {
     const { clock } = this.#node;
     const { copies, cleaner, closed } = this.#owner;
     await this.#owner.load();
@@ -129,14 +132,15 @@ export class CopyReader {
     const unpin = cleaner.pin(file.id);
     try {
       closed.throwIfAborted();
-      let pieces = 1;
+      const { first, fast } = isBulk ? bulkPieces : downloadPieces;
+      let pieces = first;
       let blockStartedAt = clock.now();
       let takenBytes = 0;
       for await (const chunk of copies.read(file, start, end, () => pieces)) {
         takenBytes += chunk.length;
         yield chunk;
         if (clock.now() - blockStartedAt >= fastBlockMs) pieces = 1;
-        else if (takenBytes >= blockBytes) pieces = fastPieces;
+        else if (takenBytes >= blockBytes) pieces = fast;
         else continue;
         blockStartedAt = clock.now();
         takenBytes = 0;

@@ -1,7 +1,10 @@
 import { minFreedBytes, type RateLimit, ratesKey, sleep } from "@octopii/common";
 import type { NodeContext } from "../../context/node-context.js";
 import { type HandOver, handOver, splitBytes } from "../../protocol/file-methods.js";
+import { blockBytes } from "./blocks.js";
 
+/** The initial window of a stream, which a larger message would overdraw for a paused reader. */
+const maxMessageBytes = 256 * 1024;
 /** Under a rate limit, messages shrink with the number of streams, so that none looks stalled. */
 const streamsPerWrite = 8;
 
@@ -25,15 +28,19 @@ export class CopySender {
     signal: AbortSignal,
   ): AsyncGenerator<Header | Uint8Array | HandOver, void, void> {
     const rate = this.#rate;
+    const maxBytes = Math.min(maxMessageBytes, this.#node.config.maxEntryBytes);
+    let sentBytes = 0;
     for await (const chunk of chunks) {
       if (!(chunk instanceof Uint8Array)) {
         yield chunk;
         continue;
       }
       for (let rest = chunk; rest.length > 0;) {
-        let [message = rest] = splitBytes(rest, this.#node.config.maxEntryBytes);
+        // The reader finds out whether the link is slow only during the first block.
+        let [message = rest] = splitBytes(rest, sentBytes < blockBytes ? 0 : maxBytes);
         if (rate !== undefined) message = await this.#pace(rate, message, signal);
         rest = rest.subarray(message.length);
+        sentBytes += message.length;
         // A small chunk from another member may share its buffer with other messages.
         yield rest.length === 0 && chunk.length >= minFreedBytes ? handOver(message) : message;
       }
