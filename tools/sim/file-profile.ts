@@ -3,7 +3,7 @@ import {
   faultKinds,
   nonMembershipChanges,
 } from "../../packages/testkit/simulator/src/plan/kinds.js";
-import { type Profile, swarmProfile } from "../../packages/testkit/simulator/src/plan/profile.js";
+import { deployProfile, type Profile, swarmProfile } from "../../packages/testkit/simulator/src/plan/profile.js";
 import { createRandom } from "../../packages/testkit/testing/src/index.js";
 
 const partitions = ["halves", "isolate", "dropInbound", "dropOutbound", "bridge", "clog"] as const;
@@ -50,3 +50,15 @@ export const drawFileFaults = (seed: number): Partial<Profile> =>
       },
     },
   ]);
+
+/** A leader deletes an upload only after two seconds, so most seeds have rarer faults. */
+export function drawUploadFaults(seed: number): Partial<Profile> {
+  const { fixed = fileProfile.fixed, ...ranges } = drawFileFaults(seed);
+  const meanMsBetweenFaults = createRandom(`${seed}/pace`).pick([300, 800, 1_500]);
+  return {
+    ...ranges,
+    tuning: deployProfile.tuning ?? {},
+    operations: [60, 120],
+    fixed: { ...fixed, meanMsBetweenFaults, coreFirst: false },
+  };
+}

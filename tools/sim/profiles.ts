@@ -21,18 +21,19 @@ import {
   swarmProfile,
 } from "../../packages/testkit/simulator/src/plan/profile.js";
 import { createRandom } from "../../packages/testkit/testing/src/index.js";
-import { drawFileFaults, fileProfile } from "./file-profile.js";
+import { drawFileFaults, drawUploadFaults, fileProfile } from "./file-profile.js";
 
 /** A profile that `--profile` can select, with the service that it runs. */
 interface ServiceProfile extends Profile {
   /** One line for `--help`. */
   readonly summary: string;
-  /** The first four are state machines of core. The others are stores. */
+  /** The first five are state machines of core. The others are stores. */
   readonly service:
     | "keyValue"
     | "typed"
     | "typedMap"
     | "order"
+    | "uploads"
     | "bank"
     | "locks"
     | "crashes"
@@ -486,6 +487,14 @@ const definitions: Readonly<Record<string, ServiceProfile>> = {
     service: "keyValue",
     hasFiles: true,
     vary: drawFileFaults,
+  },
+  // No reference may lack its file after any entry, and every unused upload must go, also in a
+  // cluster that is restored or recovered by force.
+  uploads: {
+    ...fileProfile,
+    summary: "uploads of a typed machine, with a migration and forced recovery",
+    service: "uploads",
+    vary: drawUploadFaults,
   },
   "store-files": {
     ...fileProfile,

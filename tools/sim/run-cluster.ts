@@ -22,6 +22,7 @@ import { standaloneServerHost } from "./workloads/standalone-server.js";
 import { tableService } from "./workloads/table-service.js";
 import { typedMapService } from "./workloads/typed/typed-map-service.js";
 import { typedService } from "./workloads/typed/typed-service.js";
+import { uploadService } from "./workloads/uploads/upload-service.js";
 import { withBackup } from "./workloads/with-backup.js";
 import { withFiles } from "./workloads/with-files.js";
 import { withUpgrade } from "./workloads/with-upgrade.js";
@@ -45,6 +46,7 @@ const services = {
   typedMap: typedMapService,
   typed: typedService,
   order: orderService,
+  uploads: uploadService,
   deploys: deployService,
 };
 
@@ -86,7 +88,7 @@ export async function runCluster(options: ClusterRunOptions): Promise<ClusterRun
   };
   const upgraded = isUpgraded ? withUpgrade(base, createRandom(`${options.seed}/upgrade`)) : base;
   const plain = hasFiles ? withFiles(upgraded, createRandom(`${options.seed}/files`)) : upgraded;
-  const random = drawBackup(options.seed, hasFiles);
+  const random = drawBackup(options.seed, hasFiles || service === "uploads");
   // Only core has backups, and the checks of a flood allow for no other load.
   if (random === null || service === "overload" || isStandalone)
     return runService(options, plan, plain);

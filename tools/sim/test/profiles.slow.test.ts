@@ -130,6 +130,18 @@ it.each([
     ],
   ],
   [
+    "uploads",
+    [
+      "uploads: stored",
+      "uploads: expired",
+      "uploads: deleted",
+      "uploads: purged",
+      "uploads: migrated",
+      "uploads: read after a restore",
+      "uploads: recovered by force",
+    ],
+  ],
+  [
     "upgrade",
     [
       "upgrade: rolled back",

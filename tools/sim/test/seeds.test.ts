@@ -16,7 +16,7 @@ it.each([...mixes])(
   "runs every store profile and async-machine once in each cycle of %s",
   (mix, keyValue) => {
     const stores = Object.keys(profiles).filter((name) =>
-      /^(store|deploys|async|order|files)/.test(name),
+      /^(store|deploys|async|order|files|uploads)/.test(name),
     );
     const chosen = Array.from({ length: 5 * stores.length }, (_, i) =>
       chooseProfile(mix, 4_000_000_003 + i),

@@ -58,6 +58,7 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
       // The repair may have started from another member's snapshot. Later digests check its result.
       ledger.restored(id, deps.fleet.find(id)?.node?.status().appliedIndex ?? 0);
     }
+    if (event.type === "applied") for (const entry of event.entries) service.onApplied?.(entry);
     if (service.comparesSnapshots) compareSnapshot(snapshots, deps.fleet, id, event);
     if (event.type === "applied" && event.entries.some((entry) => ledger.isRepetition(entry)))
       mark("commands resent");

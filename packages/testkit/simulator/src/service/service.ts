@@ -1,4 +1,5 @@
 import type { ApplyContext, Consistency, Rejection, Replicated, StateMachine } from "@octopii/core";
+import type { Entry } from "@octopii/raft";
 import type { SeededRandom, SimulatedProcess } from "@octopii/testing";
 import type { RunContext } from "../cluster/fleet.js";
 import type { Rollout } from "../cluster/rollout.js";
@@ -106,7 +107,9 @@ export interface SimulatedService<Input = unknown, Output = unknown> {
    * @throws {OracleViolation} if the state is invalid.
    */
   checkState?(machine: StateMachine, context: ApplyContext): void;
-  /** The same for each member, after the healed cluster has converged. */
+  /** Called for each entry that each node has applied, of any kind. */
+  onApplied?(entry: Entry): void;
+  /** Like `checkState`, for each member, after the healed cluster has converged. */
   checkFinalState?(machine: StateMachine): void;
   /**
    * Describes background work that a healed member has yet to finish, or returns null. The run
