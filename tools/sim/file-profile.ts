@@ -3,7 +3,11 @@ import {
   faultKinds,
   nonMembershipChanges,
 } from "../../packages/testkit/simulator/src/plan/kinds.js";
-import { deployProfile, type Profile, swarmProfile } from "../../packages/testkit/simulator/src/plan/profile.js";
+import {
+  deployProfile,
+  type Profile,
+  swarmProfile,
+} from "../../packages/testkit/simulator/src/plan/profile.js";
 import { createRandom } from "../../packages/testkit/testing/src/index.js";
 
 const partitions = ["halves", "isolate", "dropInbound", "dropOutbound", "bridge", "clog"] as const;

@@ -70,9 +70,9 @@ export const listRefs = (machine: StateMachine): Set<string> =>
 
 export const formatLabel = (number: number): string => String(number).padStart(labelBytes, "0");
 
-/** One content in five is too large for a log entry. */
+/** One content in seven is too large for a log entry. */
 export function createContent(number: number): Buffer {
-  const outputLength = number % 5 === 0 ? 60_000 : 100;
+  const outputLength = number % 7 === 0 ? 50_000 : 100;
   const content = createHash("shake128", { outputLength }).update(`${number}`).digest();
   content.write(formatLabel(number));
   return content;

@@ -23,7 +23,10 @@ function checkEveryIndex(history: ReadonlyMap<number, FileEntry | ReadonlySet<st
     else if (catalog.apply(index, step) && step.type === "delete") sometimes("uploads: deleted");
     const missing = [...refs].find((ref) => catalog.find(ref) === undefined);
     if (missing !== undefined)
-      throw new OracleViolation("uploads: dangling", `after entry ${index}, ${missing} has no file`);
+      throw new OracleViolation(
+        "uploads: dangling",
+        `after entry ${index}, ${missing} has no file`,
+      );
   }
 }
 

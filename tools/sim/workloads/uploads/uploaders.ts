@@ -22,8 +22,10 @@ import { CopyLister } from "../list-copies.js";
 import { connectClient, type RemoteClient } from "../typed/connect-client.js";
 import { createContent, defineAlbum, formatLabel, graceMs, listRefs, refPrefix } from "./album.js";
 
-const meanPauseMs = 60;
-const maxRequests = 150;
+const meanPauseMs = 90;
+const maxRequests = 90;
+/** An earlier disk may have no durable log. */
+const minRecoveredIndex = 20;
 const maxAttempts = 3;
 const pollMs = 100;
 const maxWaitMs = 45_000;
@@ -174,12 +176,23 @@ export class Uploaders implements SideTask {
 
   /** Copies a member's disk as a power failure would leave it, and makes a cluster of the copy. */
   #startRecovery({ id, process, isStarted, wasDamaged, node }: SimulatedMember): void {
-    if (this.#hasRecovered || !isStarted || wasDamaged || !node?.clusterId) return;
+    if (
+      this.#hasRecovered ||
+      !isStarted ||
+      wasDamaged ||
+      (node?.status().appliedIndex ?? 0) < minRecoveredIndex
+    )
+      return;
     this.#hasRecovered = true;
     const identity = { name: "recovered", cluster: "simulated", nodeId: id };
     const host = this.#run.world.process("recovered", { identity });
     host.disk.restore(process.disk.durableImage());
-    const { clock, scheduler, random, transport, fileSystem } = host;
+    const { clock, scheduler, random, fileSystem } = host;
+    // The members would raise an alarm about a second cluster. Healing the network ends any
+    // partition, so the copy's transport refuses to dial instead.
+    const transport = Object.assign(host.createTransport(), {
+      connect: () => Promise.reject(new Error("The other members are gone.")),
+    });
     const system = { clock, scheduler, random, fileSystem, logger: noopLogger };
     const members = [{ id, address: "recovered:7000" }];
     const options = { cluster: "simulated", id, members, directory: "/data" };

@@ -29,7 +29,11 @@ export function createMemoryFiles(refs: StateFiles): Files {
   const apply = (entry: Parameters<FileCatalog["apply"]>[1]) =>
     catalog.apply(catalog.index + 1, entry) as string;
   const given = new Set<string>();
-  Array.from(refs.scan((ref) => given.add(ref)));
+  const accept = (ref: string): boolean => {
+    given.add(ref);
+    return true;
+  };
+  Array.from(refs.scan(accept));
   refs.owner = { isUsable: (ref) => given.has(ref) || catalog.find(ref) !== undefined };
 
   async function put(name: string, source: PutSource, options: PutOptions): Promise<FileRecord> {

@@ -88,14 +88,14 @@ export class FileRefs implements StateFiles {
     for (const text of texts) this.#keepText(text);
   }
 
-  *scan(visit: (ref: string) => void): Generator<void, void, void> {
+  *scan(visit: (ref: string) => boolean): Generator<void, void, void> {
     const { root, pending } = this.#state;
     const entries = pending.listChanges();
     const census = { schema: root.schema, dangling: new Set<string>() };
     const visitText = (text: string): void => {
       for (const ref of findFileRefs(text) ?? []) {
-        visit(ref);
-        if (ref === text && !this.owner.isUsable(ref)) census.dangling.add(ref);
+        const hasFile = visit(ref);
+        if (!hasFile && ref === text && !this.owner.isUsable(ref)) census.dangling.add(ref);
       }
     };
     this.#nextCensus = census;
