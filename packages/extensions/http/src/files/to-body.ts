@@ -11,7 +11,7 @@ import { backgroundScheduler } from "@octopii/system";
  * if a reader comes later.
  *
  * @param reopen - Must resolve with the same bytes as `opened`, or reject.
- * @param request - The abort of its signal closes the stream, and fails the body. The body keeps
+ * @param request - The abort of its signal closes the stream, and fails any read. The body keeps
  *   the whole request, because the signal of a garbage-collected `Request` no longer aborts.
  */
 export function toBody(
@@ -40,13 +40,11 @@ export function toBody(
     unreadTimer.cancel();
     release();
   }
-  async function start(controller: ReadableStreamDefaultController): Promise<Readable> {
+  async function start(): Promise<Readable> {
     unreadTimer.cancel();
-    request.signal?.throwIfAborted();
-    stopListening = onAbort(request.signal, () => {
-      close();
-      controller.error(request.signal?.reason);
-    });
+    // Only a read reports the abort. A server cancels the body of a client that has left, and Hono's
+    // would log an error if the body had failed before that.
+    stopListening = onAbort(request.signal, close);
     return stream ?? hold(await reopen());
   }
 
@@ -56,15 +54,17 @@ export function toBody(
     {
       async pull(controller) {
         try {
-          chunks ??= (await start(controller)).iterator();
+          request.signal?.throwIfAborted();
+          chunks ??= (await start()).iterator();
           const { done, value } = await chunks.next();
+          request.signal?.throwIfAborted();
           if (isClosed) return;
           if (!done) return controller.enqueue(value);
           close();
           controller.close();
         } catch (error) {
           close();
-          throw error;
+          throw request.signal?.aborted ? request.signal.reason : error;
         }
       },
       cancel: close,
