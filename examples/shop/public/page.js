@@ -67,12 +67,12 @@ function addProduct(name) {
   return card;
 }
 
-function showProduct(name, { cents, stock, photoChecksum }) {
+function showProduct(name, { cents, stock, photo }) {
   const card = byId(`product-${name}`) ?? addProduct(name);
   card.querySelector("h2").textContent = `${name} ${money(cents)}`;
   card.querySelector(".stock").textContent = `${stock.toLocaleString("en")} left`;
   const image = card.querySelector("img");
-  const source = photoChecksum ? `/api/photos/${name}?${photoChecksum}` : `/products/${name}.svg`;
+  const source = photo ? `/api/photos/${name}?${photo.file}` : `/products/${name}.svg`;
   if (image.getAttribute("src") !== source) image.setAttribute("src", source);
 }
 

@@ -12,7 +12,7 @@ function describeCluster(nodes) {
   const quorum = Math.floor(nodes.length / 2) + 1;
   const count = `${up} of ${nodes.length} nodes up`;
   if (up < quorum) {
-    const summary = `No quorum: ${count}, and an order needs ${quorum}. Start a node to continue.`;
+    const summary = `No quorum: ${count}, and an order needs ${quorum}. Start a node.`;
     return { outage: "no quorum", summary };
   }
   const leader = nodes.find((node) => node.isLeader);

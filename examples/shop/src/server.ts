@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { serve } from "@hono/node-server";
 import { serveStatic } from "@hono/node-server/serve-static";
 import { closeOnSignal, createNode, type NodeStatus, readEnvironment } from "@octopii/core";
-import { createHttpHandler, toErrorResponse, toEventStream } from "@octopii/http";
+import { createHttpHandler, toErrorResponse, toEventStream, toFileResponse } from "@octopii/http";
 import { defineService, unary } from "@octopii/rpc";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
@@ -27,6 +27,18 @@ node.whileLeader(async (signal) => {
     if (numbers.length === 0) continue;
     await sleep(1_000, undefined, { signal }); // A real shop would call its carrier here.
     await client.ship({ numbers, nodeId: node.id });
+  }
+});
+
+// Release 0 of the shop stored each photo under a name. The leader converts those to uploads. It
+// deletes the named file last, so the next leader repeats a conversion that was interrupted.
+node.whileLeader(async (signal) => {
+  for (const { name } of await node.files.list({ prefix: "photos/", signal })) {
+    const bytes = await buffer(await node.files.open(name, { signal }));
+    const file = await node.files.upload(bytes, { signal });
+    const type = findImageType(bytes) ?? "application/octet-stream";
+    await client.adoptPhoto({ product: name.slice("photos/".length), photo: { file, type } });
+    await node.files.delete(name, { signal });
   }
 });
 
@@ -52,17 +64,19 @@ app.post("/api/orders", async (c) => {
 app.put("/api/photos/:product", async (c) => {
   const { product } = c.req.param();
   const bytes = Buffer.from(await c.req.arrayBuffer());
-  if (!findImageType(bytes)) return refuse(415, "The file is not a PNG, JPEG or WebP image.");
+  const type = findImageType(bytes);
+  if (!type) return refuse(415, "The file is not a PNG, JPEG or WebP image.");
   await client.getProduct(product); // Rejects an unknown product before its file is stored.
-  const { checksum } = await node.files.put(`photos/${product}`, bytes, { replace: true });
-  await client.setPhoto({ product, checksum });
-  return c.json({ checksum });
+  // The nodes delete an upload that no product refers to, such as the photo that this one replaces.
+  const photo = { file: await node.files.upload(bytes), type };
+  await client.setPhoto({ product, photo });
+  return c.json(photo);
 });
 
 app.get("/api/photos/:product", async (c) => {
-  const stream = await node.files.open(`photos/${c.req.param("product")}`, { timeoutMs: 2_000 });
-  const bytes = await buffer(stream);
-  return c.body(bytes, 200, { "Content-Type": findImageType(bytes) ?? "application/octet-stream" });
+  const { photo } = await client.getProduct(c.req.param("product"), { timeoutMs: 2_000 });
+  if (!photo) return refuse(404, "The product has no photo.");
+  return toFileResponse(node.files, photo.file, c.req.raw, { type: photo.type });
 });
 
 app.get("/api/nodes/:id{[1-9]}/photos", async (c) =>

@@ -2,12 +2,14 @@
 import { defineStateMachine, listKeys, Rejection } from "@octopii/core";
 import { z } from "zod";
 
-/** A photo is a replicated file. Its checksum is here so that open pages notice a new one. */
-type Product = { cents: number; stock: number; photoChecksum?: string };
+/** `file` is the result of `files.upload`. The nodes keep that file while the state refers to it. */
+type Photo = { file: string; type: string };
+type Product = { cents: number; stock: number; photo?: Photo };
 type Order = { customer: string; product: string; quantity: number; shippedBy?: number };
 
 export const shop = defineStateMachine({
   name: "shop",
+  release: 1,
   state: {
     products: new Map<string, Product>([
       ["tea", { cents: 450, stock: 10_000 }],
@@ -55,8 +57,16 @@ export const shop = defineStateMachine({
     },
     setPhoto: {
       access: "internal",
-      run({ products }, { product, checksum }: { product: string; checksum: string }) {
-        findProduct(products, product).photoChecksum = checksum;
+      run({ products }, { product, photo }: { product: string; photo: Photo }) {
+        findProduct(products, product).photo = photo;
+      },
+    },
+    adoptPhoto: {
+      access: "internal",
+      run({ products }, { product, photo }: { product: string; photo: Photo }) {
+        const row: Product & { photoChecksum?: string } = findProduct(products, product);
+        row.photo ??= photo; // A visitor may have uploaded a newer one in the meantime.
+        delete row.photoChecksum;
       },
     },
   },

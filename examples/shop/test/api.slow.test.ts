@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import {
   createPhoto,
   hash,
@@ -68,8 +68,9 @@ test.each([
 ])("serves an upload as %s, whatever its sender claims", async (type, signature) => {
   const bytes = Buffer.from(`${signature}<script>alert(1)</script>`, "latin1");
   expect((await putPhoto(shop.url, "tea", bytes, "text/html")).status).toBe(200);
-  expect((await readPage(shop.url)).products.tea?.photoChecksum).toBe(hash(bytes));
+  expect((await readPage(shop.url)).products.tea?.photo).toMatchObject({ type });
   const response = await fetch(`${shop.url}/api/photos/tea`);
+  expect(response.headers.get("etag")).toBe(`"${hash(bytes)}"`);
   expect(response.headers.get("content-type")).toBe(type);
   expect(response.headers.get("x-content-type-options")).toBe("nosniff");
   expect(Buffer.from(await response.arrayBuffer())).toEqual(bytes);
@@ -89,7 +90,7 @@ test("refuses an upload that is no photo or is too large, and stores nothing", a
     message: "The limit is 10 MB.",
   });
   expect((await putPhoto(shop.url, "gin", createPhoto(100))).status).toBe(404);
-  expect((await readPage(shop.url)).products.coffee?.photoChecksum).toBeUndefined();
+  expect((await readPage(shop.url)).products.coffee?.photo).toBeUndefined();
   for (const name of ["coffee", "gin"])
     expect((await fetch(`${shop.url}/api/photos/${name}`)).status).toBe(404);
 });
@@ -105,15 +106,31 @@ test("serves a photo after its first node stops, and a node that was down fetche
   await shop.control(3, "stop");
   // Node 3 may have been the leader, in which case a command can time out during the election.
   const upload = () => read(putPhoto(shop.getNodeUrl(1), "cocoa", photo));
-  await expect.poll(upload, waitLimit).toEqual({ status: 200, checksum });
+  await expect.poll(upload, waitLimit).toMatchObject({ status: 200, type: "image/jpeg" });
   expect(await shop.listHolders(photo)).toEqual([1, 2]);
 
   await shop.control(1, "stop");
   await shop.control(3, "start");
   await expect.poll(() => hashPhoto(shop.getNodeUrl(3), "cocoa"), waitLimit).toBe(checksum);
+  // The two replaced photos of tea stay for their grace period.
   await expect
     .poll(() => shop.readFiles(3), waitLimit)
-    .toMatchObject({ count: 2, missingCount: 0 });
+    .toMatchObject({ count: 4, missingCount: 0 });
+});
+
+test("converts the photos that release 0 stored by name, and keeps a newer one", async () => {
+  await shop.control(1, "start");
+  const photo = createPhoto(1_000);
+  const tea = (await readPage(shop.url)).products.tea?.photo;
+  for (const name of ["coffee", "tea"])
+    await shop.runFiles(["put", `photos/${name}`, "-", "--timeout=100"], photo);
+  // The conversion runs when a node becomes the leader.
+  const leader = await vi.waitUntil(shop.findLeader, waitLimit);
+  await shop.control(leader, "stop");
+  await shop.control(leader, "start");
+  await expect.poll(() => shop.runFiles(["list", "photos/"]), waitLimit).toBe("");
+  await expect.poll(() => hashPhoto(shop.url, "coffee"), waitLimit).toBe(hash(photo));
+  expect((await readPage(shop.url)).products.tea?.photo).toEqual(tea);
 });
 
 test("does not confirm a photo that only one node has", async () => {

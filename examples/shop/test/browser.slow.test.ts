@@ -118,8 +118,12 @@ test("takes orders and photos in a browser, and only its own page stops and star
       .poll(() => page.evaluate("[...document.images].every((one) => one.naturalWidth)"), waitLimit)
       .toBe(true);
   const readApplied = async (id: number) => Number(await page.textContent(`#node-${id} .applied`));
-  const upload = (buffer: Buffer) =>
-    page.setInputFiles("#product-tea input", { name: "a.png", mimeType: "image/png", buffer });
+  const upload = (buffer: Buffer, product = "tea") =>
+    page.setInputFiles(`#product-${product} input`, {
+      name: "a.png",
+      mimeType: "image/png",
+      buffer,
+    });
 
   // The page tells a double Enter from a later one by `Date`, which the test therefore controls.
   await page.clock.setFixedTime(10_000);
@@ -204,8 +208,8 @@ test("takes orders and photos in a browser, and only its own page stops and star
   for (const tab of tabs) await tab.close();
 
   // Every node has the first photo, so every bar is full before a node stops.
-  await upload(await page.locator("#product-cocoa img").screenshot());
-  await waitForMessage("#product-tea", "The photo is on at least two nodes.");
+  await upload(await page.locator("#product-cocoa img").screenshot(), "cocoa");
+  await waitForMessage("#product-cocoa", "The photo is on at least two nodes.");
   await page.locator('progress[value="1"]').nth(2).waitFor();
 
   // The robot's orders continue in view while the leader stops, and leave the visitor's error.
@@ -245,8 +249,8 @@ test("takes orders and photos in a browser, and only its own page stops and star
   await screenshot("demo");
   await page.uncheck("#keep-ordering");
   await waitForMessage("#product-tea", "The photo is on at least two nodes.");
-  const { photoChecksum } = (await readPage(shop.url)).products.tea ?? {};
-  await page.locator(`#product-tea img[src$="${photoChecksum}"]`).waitFor();
+  const { photo } = (await readPage(shop.url)).products.tea ?? {};
+  await page.locator(`#product-tea img[src$="${photo?.file}"]`).waitFor();
   await waitForPictures();
   expect(await page.textContent(`#node-${first} .copies`)).toBe("Photos unknown");
 
@@ -304,11 +308,10 @@ test("takes orders and photos in a browser, and only its own page stops and star
   await page.locator(`#node-${first} progress[value="1"]`).waitFor();
   await expect.poll(() => readApplied(first), waitLimit).toBeGreaterThan(appliedAtStop);
 
-  // The order that waited through two reloads is placed once. Ada's other one was for cocoa.
+  // The order that waited through two reloads is placed once.
   await waitForMessage("#order", /^Order \d+ is placed. \(Ada, 1 × tea\)$/);
   const { orders } = await readPage(shop.url);
-  const visitors = orders.filter((order) => order.customer !== "Robot").slice(0, 2);
-  expect(visitors).toMatchObject(["tea", "cocoa"].map((product) => ({ customer: "Ada", product })));
+  expect(orders.filter((one) => one.customer === "Ada" && one.product === "tea")).toHaveLength(1);
 
   // Neither the second Enter on Stop nor the second click on Start has sent a request.
   const stops = [first, second, third].map((id) => `${id}/stop`);

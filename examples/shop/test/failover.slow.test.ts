@@ -17,10 +17,10 @@ const killCount = 4;
 const firstOrderCount = 3;
 
 /** Repeats a request until it succeeds, as the page does. Only a server's failure is expected. */
-async function send(request: () => Promise<Response>): Promise<{ number: number }> {
+async function send(request: () => Promise<Response>): Promise<{ number: number; file: string }> {
   for (;;) {
     const response = await request();
-    if (response.ok) return (await response.json()) as { number: number };
+    if (response.ok) return (await response.json()) as { number: number; file: string };
     expect(response.status, await response.text()).toBeGreaterThan(500);
     await sleep(100);
   }
@@ -33,6 +33,7 @@ test("loses and repeats no order, and keeps every photo, while its leaders are k
   onTestFinished(() => shop.close());
   const numbers: number[] = [];
   const checksums: string[] = [];
+  let newestFile = "";
   let isRunning = true;
 
   async function keepOrdering() {
@@ -48,7 +49,7 @@ test("loses and repeats no order, and keeps every photo, while its leaders are k
       // The copy takes a quarter of a second, so most kills interrupt one.
       const photo = createPhoto(500_000);
       const checksum = hash(photo);
-      await send(() => putPhoto(shop.url, "tea", photo));
+      newestFile = (await send(() => putPhoto(shop.url, "tea", photo))).file;
       expect((await shop.listHolders(photo)).length).toBeGreaterThanOrEqual(2);
       checksums.push(checksum);
     }
@@ -83,10 +84,14 @@ test("loses and repeats no order, and keeps every photo, while its leaders are k
       .poll(async () => (await readPage(shop.getNodeUrl(id))).orders[0], waitLimit)
       .toMatchObject({ number: firstOrderCount + numbers.length, shippedBy: expect.any(Number) });
     const { products } = await readPage(shop.getNodeUrl(id));
-    expect(products.tea).toMatchObject({ stock: 10_000 - numbers.length, photoChecksum: newest });
+    expect(products.tea).toMatchObject({
+      stock: 10_000 - numbers.length,
+      photo: { file: newestFile },
+    });
     expect(await hashPhoto(shop.getNodeUrl(id), "tea")).toBe(newest);
+    // A replaced photo stays for its grace period, and a repeated upload adds no file.
     await expect
       .poll(() => shop.readFiles(id), waitLimit)
-      .toMatchObject({ count: 1, missingCount: 0 });
+      .toMatchObject({ count: checksums.length, missingCount: 0 });
   }
 });

@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { createHash, randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -6,11 +6,13 @@ import { readdir, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import type { NodeStatus } from "@octopii/core";
 import { expect, vi } from "vitest";
 
 export const example = fileURLToPath(new URL("..", import.meta.url));
 export const waitLimit = { timeout: 120_000 };
+const cli = "node_modules/@octopii/cli/dist/main.js";
 export const nodeIds = [1, 2, 3];
 
 export const hash = (bytes: Uint8Array) => createHash("sha256").update(bytes).digest("hex");
@@ -21,8 +23,8 @@ export const createPhoto = (size: number) =>
 
 /** The value of the shop's live query. */
 export interface Page {
-  products: Record<string, { stock: number; photoChecksum?: string }>;
-  orders: { number: number; customer: string; shippedBy?: number }[];
+  products: Record<string, { stock: number; photo?: { file: string; type: string } }>;
+  orders: { number: number; customer: string; product: string; shippedBy?: number }[];
 }
 
 export type Shop = Awaited<ReturnType<typeof startShop>>;
@@ -30,7 +32,7 @@ export type Shop = Awaited<ReturnType<typeof startShop>>;
 /** Runs the shop as `pnpm start` does, but with free ports and a temporary directory. */
 export async function startShop() {
   const directory = mkdtempSync(join(tmpdir(), "shop-"));
-  const args = ["node_modules/@octopii/cli/dist/main.js", "dev", `--directory=${directory}`];
+  const args = [cli, "dev", `--directory=${directory}`];
   args.push("--app=src/server.ts", "--intercept=demo/intercept.ts", "--port=auto", "--http=0");
   const dev = spawn(process.execPath, args, { cwd: example });
   const closed = once(dev, "close");
@@ -56,6 +58,13 @@ export async function startShop() {
     async control(id: number, action: "stop" | "start") {
       const request = { method: "POST", headers: { origin: url } };
       expect((await fetch(`${url}/demo/nodes/${id}/${action}`, request)).status).toBe(204);
+    },
+    /** Runs `octopii files` on the shop's cluster, and returns its output. */
+    async runFiles(words: string[], input?: Buffer) {
+      const all = [cli, "files", ...words, `--config=${join(directory, "client.json")}`];
+      const result = promisify(execFile)(process.execPath, all, { cwd: example });
+      result.child.stdin?.end(input);
+      return (await result).stdout;
     },
     /** Returns what a node reports about its files, or null if it has never seen one. */
     async readFiles(id: number) {
