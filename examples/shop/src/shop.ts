@@ -2,7 +2,7 @@
 import { defineStateMachine, listKeys, Rejection } from "@octopii/core";
 import { z } from "zod";
 
-/** `file` is the result of `files.upload`. The nodes keep that file while the state refers to it. */
+/** `file` is the result of `files.upload`. The nodes keep it while the state refers to it. */
 type Photo = { file: string; type: string };
 type Product = { cents: number; stock: number; photo?: Photo };
 type Order = { customer: string; product: string; quantity: number; shippedBy?: number };

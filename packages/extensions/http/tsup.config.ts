@@ -3,7 +3,8 @@ import { defineConfig } from "tsup";
 import { base } from "../../../tsup.base.ts";
 
 // These packages are ES modules. As dependencies, each would need an entry in the
-// `transformIgnorePatterns` of every project that uses Jest, so they are bundled with their licences.
+// `transformIgnorePatterns` of every project that uses Jest, so they are bundled, with
+// their licences.
 const bundled = ["content-disposition", "range-parser"];
 const notices = bundled.map((name) => {
   const license = readFileSync(`node_modules/${name}/LICENSE`, "utf8").trim();

@@ -5,8 +5,8 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/inte
  * An error from this package.
  * - `OCTOPII_HTTP_LISTEN_FAILED`: The server could not bind. Remedy: Use a free port on a local
  *   address.
- * - `OCTOPII_HTTP_FILE_REPLACED`: A file was replaced between `toFileResponse` and a late first read
- *   of its body. Remedy: Repeat the request.
+ * - `OCTOPII_HTTP_FILE_REPLACED`: A file was replaced between `toFileResponse` and a late first
+ *   read of its body. Remedy: Repeat the request.
  */
 export interface HttpError extends CodedError {
   readonly code: "OCTOPII_HTTP_LISTEN_FAILED" | "OCTOPII_HTTP_FILE_REPLACED";

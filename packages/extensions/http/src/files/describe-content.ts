@@ -11,7 +11,7 @@ const defaultType = "application/octet-stream";
 const passiveTypes =
   /^(?:(?:image|audio|video|font)\/[\w.-]+|text\/plain|application\/(?:json|pdf|octet-stream))$/;
 
-/** Returns the headers that tell a browser how to treat a file. Both inputs may be an uploader's. */
+/** Returns the headers that set how a browser treats a file. Both inputs may be an uploader's. */
 export function describeContent(
   type: string | null | undefined,
   fileName: string | null | undefined,

@@ -19,7 +19,7 @@ export type ResponsePlan =
 export const formatEntityTag = (file: FileInfo): string => `"${file.checksum}"`;
 
 /**
- * Evaluates the conditions and the range of a GET or HEAD, in the order of RFC 9110, section 13.2.2.
+ * Evaluates a request's conditions and range, in the order of RFC 9110, section 13.2.2.
  * @param mayUseRange - If false, the `Range` header is ignored.
  */
 export function planResponse(
@@ -56,7 +56,7 @@ export function planResponse(
 
 function planRange(header: string, size: number): ResponsePlan {
   const { type, ranges } = parseRanges(size, header);
-  // `Content-Range` cannot describe an empty file, and some clients send a range with every request.
+  // `Content-Range` cannot describe an empty file, and some clients always send a range.
   if (type !== "bytes" || size === 0 || ranges.length > 1) return { status: 200 };
   const [range] = ranges;
   return range === undefined ? { status: 416 } : { status: 206, range };
@@ -71,5 +71,6 @@ function includesTag(list: string, tags: readonly string[]): boolean {
 function parseDate(header = ""): number {
   // `Date.parse` also accepts texts such as "1", and would read the asctime format as local time.
   const date = /^(\w{3,9},? [\w -]+ \d\d:\d\d:\d\d(?: \d{4})?)(?: GMT)?$/.exec(header)?.[1];
+  // oxlint-disable-next-line no-restricted-globals -- Parses a date, and reads no clock.
   return date === undefined ? Number.NaN : Date.parse(`${date} GMT`);
 }

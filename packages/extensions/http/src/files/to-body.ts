@@ -42,8 +42,8 @@ export function toBody(
   }
   async function start(): Promise<Readable> {
     unreadTimer.cancel();
-    // Only a read reports the abort. A server cancels the body of a client that has left, and Hono's
-    // would log an error if the body had failed before that.
+    // Only a read reports the abort. A server cancels the body of a client that has left, and
+    // Hono's would log an error if the body had failed before that.
     stopListening = onAbort(request.signal, close);
     return stream ?? hold(await reopen());
   }

@@ -17,7 +17,8 @@ import { toBody } from "./to-body.js";
 export interface FileResponseOptions {
   /**
    * The media type, such as `image/png`. A type that can run scripts, such as HTML or SVG, gets
-   * `Content-Security-Policy: sandbox`. Default, also for an invalid one: `application/octet-stream`.
+   * `Content-Security-Policy: sandbox`. Default, also for an invalid one:
+   * `application/octet-stream`.
    */
   readonly type?: string | null | undefined;
   /** Makes a browser save the file under this name. Default: it shows the file if it can. */
@@ -124,6 +125,7 @@ function createResponse(
     ...commonHeaders,
     ...policies,
     etag: formatEntityTag(file),
+    // oxlint-disable-next-line no-restricted-globals -- Formats a date, and reads no clock.
     "last-modified": new Date(file.createdAt).toUTCString(),
   });
   if (status === 304) return new Response(null, { status, headers });

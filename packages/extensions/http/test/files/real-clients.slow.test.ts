@@ -236,7 +236,7 @@ function element(id: string, ...children: (Buffer | string | number)[]): Buffer 
   ]);
 }
 
-/** Returns a WebM video with an index, and one VP8 key frame and 1 MB of padding for each second. */
+/** Returns an indexed WebM video with one VP8 key frame and 1 MB of padding for each second. */
 function createVideo(frames: Buffer[]): Buffer {
   const duration = Buffer.alloc(8);
   duration.writeDoubleBE(frames.length * 1_000);
