@@ -1,5 +1,6 @@
 /** The entries of cluster version 2, and the sessions that keep their order. */
 import assert from "node:assert/strict";
+import { blockBytes } from "../../../packages/core/src/files/disk/blocks.js";
 import { type Client, keyValueStore } from "../../../packages/core/src/index.js";
 import { encodeKeyValueRequest } from "../../../packages/core/src/machines/key-value/key-value-codec.js";
 import {
@@ -8,7 +9,6 @@ import {
   encodeFileEntry,
 } from "../../../packages/core/src/protocol/envelope.js";
 import { proposeMethod } from "../../../packages/core/src/protocol/methods.js";
-import { blockBytes } from "../../../packages/core/src/storage/files/blocks.js";
 import { encodeSessionCommand } from "../../../packages/core/test/support/session-command.js";
 import { filePartBytes } from "../../../packages/extensions/backup/src/file-objects.js";
 import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";

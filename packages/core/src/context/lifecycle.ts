@@ -2,7 +2,6 @@ import type { PendingWork } from "@octopii/common";
 import type { RetryContext } from "../protocol/retry.js";
 import type { CallOptions } from "../types/call-options.js";
 import type { NodeContext } from "./node-context.js";
-import type { RunningTransfers } from "./running-transfers.js";
 
 /**
  * A node as its calls see it, which may be before its start or after `close()`.
@@ -13,7 +12,6 @@ export interface Lifecycle<Running> {
   /** Null until the node has started. */
   readonly running: Running | null;
   readonly pending: PendingWork;
-  readonly transfers: RunningTransfers;
   readonly isAccepting: boolean;
   /** @throws {CoreError} `CLOSED` */
   expectRunning(isAccepted?: boolean): Running;

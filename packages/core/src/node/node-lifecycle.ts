@@ -1,7 +1,7 @@
 import { PendingWork, settlesWithin } from "@octopii/common";
 import type { Lifecycle } from "../context/lifecycle.js";
 import { createNodeContext, type NodeContext } from "../context/node-context.js";
-import { RunningTransfers } from "../context/running-transfers.js";
+import { RunningTransfers } from "../files/running-transfers.js";
 import { type EmbeddedNodeDependencies, resolveDependencies } from "../options/dependencies.js";
 import { RetryContext } from "../protocol/retry.js";
 import { LeaderPolls } from "../rpc/leader-polls.js";

@@ -16,12 +16,12 @@ import {
   statusMethod,
   versionMethod,
 } from "../protocol/methods.js";
+import { type BytesHandler, wrapBytesHandler, wrapHandler } from "../protocol/wrap-handler.js";
 import { serveSerialNumbers } from "../rpc/admin/revoke-certificate.js";
 import { runAdminRequest } from "../rpc/admin/run-admin-request.js";
-import { purgeUploads } from "../rpc/files/purge-uploads.js";
 import { prependCommit } from "../rpc/forwarded-commit.js";
-import { type BytesHandler, wrapBytesHandler, wrapHandler } from "../rpc/node-service.js";
 import type { Proposer } from "../rpc/proposer.js";
+import { purgeUploads } from "../rpc/purge-uploads.js";
 import { runQuery } from "../rpc/query-runner.js";
 import { serveLive } from "../rpc/serve-live.js";
 import { purgeLogOnRequest } from "../storage/space/purge-log.js";

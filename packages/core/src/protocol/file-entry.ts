@@ -61,6 +61,17 @@ const matches = (pattern: RegExp, value: unknown): boolean =>
 export const isFileId = (value: unknown): value is string =>
   matches(/^\d{1,16}-[\da-f]{16}$/, value);
 
+/** What the catalog has done with an entry. `ignored` means that its ID was not in the right state. */
+export type FileResult =
+  | { readonly status: "applied"; readonly id: string }
+  | { readonly status: "exists" | "full" | "stale" | "ignored" };
+
+export function decodeFileResult(bytes: Uint8Array): FileResult {
+  const text = Buffer.from(bytes).toString();
+  if (text === "exists" || text === "full" || text === "stale") return { status: text };
+  return text === "" ? { status: "ignored" } : { status: "applied", id: text };
+}
+
 export const getStageIndex = (id: string): number => Number.parseInt(id, 10);
 
 export const getTag = (id: string): string => id.slice(-16);

@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { createSimulation } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { CopyStore } from "../../src/storage/files/copy-store.js";
+import { CopyStore } from "../../src/files/disk/copy-store.js";
 import { createContent, mib, sha256 } from "./support.js";
 
 const tag = "0123456789abcdef";
@@ -104,7 +104,9 @@ it("claims space for files below a block, however many arrive at once", async ()
   const results = await run(Promise.allSettled(Array.from({ length: 60 }, receive)));
   const codes = results.map((one) => (one.status === "rejected" ? one.reason.code : "stored"));
   expect(new Set(codes)).toEqual(new Set(["stored", "OCTOPII_NO_SPACE"]));
-  expect((await run(Promise.resolve(fileSystem.getSpace?.("/data"))))?.freeBytes).toBeGreaterThanOrEqual(2 * mib);
+  expect(
+    (await run(Promise.resolve(fileSystem.getSpace?.("/data"))))?.freeBytes,
+  ).toBeGreaterThanOrEqual(2 * mib);
 });
 
 it("opens few files for a burst", async () => {

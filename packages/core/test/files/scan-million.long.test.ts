@@ -1,11 +1,10 @@
 import { hash } from "node:crypto";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { expect, it } from "vitest";
-import type { Timekeeper } from "../../src/cluster/time/timekeeper.js";
-import type { NodeParts } from "../../src/context/node-parts.js";
+import type { FilesHost } from "../../src/files/files-host.js";
+import { UploadCollector } from "../../src/files/leader/upload-collector.js";
 import { defineStateMachine } from "../../src/index.js";
 import { FileCatalog } from "../../src/replication/file-catalog.js";
-import { UploadCollector } from "../../src/storage/files/upload-collector.js";
 import { type ExecutorHooks, getExecutorHooks } from "../../src/types/executor-hooks.js";
 
 const rowCount = 1_000_000;
@@ -53,9 +52,9 @@ it("scans a million rows and uploads in short turns", { timeout: 600_000 }, asyn
   };
   const stateMachine = { files, isWorking: true, rebuilder: { isRestoring: false } };
   const group = { raft, stateMachine, alarms: new Map(), addressBook: { version: { current: 3 } } };
-  const node = { group, clock: systemClock, scheduler: systemScheduler } as unknown as NodeParts;
-  const timekeeper = { readCurrent: async () => Date.now() } as Timekeeper;
-  const collector = new UploadCollector(node, hooks.files, timekeeper);
+  const clusterTime = { readCurrent: async () => Date.now() };
+  const host = { group, clock: systemClock, scheduler: systemScheduler, clusterTime };
+  const collector = new UploadCollector(host as unknown as FilesHost, hooks.files);
   // The thread's CPU time does not depend on how busy the machine is.
   const readCpuMs = (): number => {
     const { user, system } = process.threadCpuUsage();

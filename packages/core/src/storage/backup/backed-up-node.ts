@@ -4,11 +4,11 @@ import type { StateChecker } from "../../cluster/consistency/state-checker.js";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
 import type { NodeContext } from "../../context/node-context.js";
 import type { NodeParts } from "../../context/node-parts.js";
+import type { FileKeeper } from "../../files/keeper/file-keeper.js";
 import { decodeEnvelope, encodeNonce } from "../../protocol/envelope.js";
 import { toBackedUpEntry } from "../../protocol/file-entry.js";
 import type { BackedUpNode } from "../../types/backup-extension.js";
 import type { Feature } from "../../types/feature.js";
-import type { FileKeeper } from "../files/file-keeper.js";
 import { expectSpaceForFile } from "../space/expect-space.js";
 import {
   openOldestSnapshot,

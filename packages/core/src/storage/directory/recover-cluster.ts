@@ -2,6 +2,8 @@ import { aFunction, checkDependencies } from "@octopii/common";
 import { type RaftRecoveryInfo, recoverRaftServer } from "@octopii/raft-server";
 import type { ResolvedStorageDependencies } from "@octopii/raft-server/internal";
 import { resolveStorageDependencies } from "@octopii/raft-server/internal";
+import { CopyStore } from "../../files/disk/copy-store.js";
+import { PackStore } from "../../files/disk/pack-store.js";
 import { loadCertificates } from "../../network/certificates/certificate-files.js";
 import type { NodeDependencies } from "../../options/dependencies.js";
 import { resolveNodeOptions } from "../../options/resolve-options.js";
@@ -9,8 +11,6 @@ import { decodeEnvelope } from "../../protocol/envelope.js";
 import { FileCatalog } from "../../replication/file-catalog.js";
 import { readCatalog } from "../../replication/snapshot-layout.js";
 import type { NodeOptions } from "../../types/node-options.js";
-import { CopyStore } from "../files/copy-store.js";
-import { PackStore } from "../files/pack-store.js";
 import { createDirectoryOwner } from "./directory-owner.js";
 
 /**

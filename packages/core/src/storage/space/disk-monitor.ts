@@ -2,13 +2,13 @@ import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
 import type { NodeParts } from "../../context/node-parts.js";
+import { blobsFolder } from "../../files/disk/copy-store.js";
 import { getMinFreeBytes } from "../../options/min-free-space.js";
 import { decodeEnvelope } from "../../protocol/envelope.js";
 import { CoreError } from "../../types/errors.js";
 import { roundMs } from "../../types/feature.js";
 import type { DiskUsage } from "../../types/status.js";
 import { applicationFolder } from "../directory/application-folder.js";
-import { blobsFolder } from "../files/copy-store.js";
 import { DiskGauge, type DiskSpace } from "./disk-gauge.js";
 import { SpaceReclaimer } from "./space-reclaimer.js";
 

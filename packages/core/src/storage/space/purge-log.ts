@@ -1,10 +1,10 @@
 import { ifMissing } from "@octopii/common";
 import { entryTopic, memberGroup } from "@octopii/raft-server/internal";
 import type { NodeParts } from "../../context/node-parts.js";
+import type { FileKeeper } from "../../files/keeper/file-keeper.js";
 import { encodePurge } from "../../protocol/envelope.js";
 import type { AttemptLimits, RetryContext } from "../../protocol/retry.js";
 import { CoreError, configurationError } from "../../types/errors.js";
-import type { FileKeeper } from "../files/file-keeper.js";
 import { expectSpaceForSnapshot, hasSpaceForTwoSnapshots } from "./expect-space.js";
 
 const pollMs = 50;

@@ -1,7 +1,7 @@
 import type { Index } from "@octopii/raft";
 import type { FileCatalog } from "../../replication/file-catalog.js";
-import type { CopyStore } from "./copy-store.js";
-import type { PackStore } from "./pack-store.js";
+import type { CopyStore } from "../disk/copy-store.js";
+import type { PackStore } from "../disk/pack-store.js";
 
 /** The removals that run at once, and share the fsyncs of their folders. */
 const batchSize = 64;

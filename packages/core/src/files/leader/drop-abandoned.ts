@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { NodeParts } from "../../context/node-parts.js";
 import { encodeFileEntry } from "../../protocol/envelope.js";
 import { type FileRecord, getTag } from "../../protocol/file-entry.js";
 import { claimsMethod } from "../../protocol/file-methods.js";
 import { type Feature, roundMs } from "../../types/feature.js";
+import type { FilesHost } from "../files-host.js";
 
 /** Most puts end before the leader has to check them. */
 const youngRounds = 2;
@@ -16,7 +16,7 @@ const limits = { timeoutMs: roundMs };
  * file would otherwise block the members' health and every change of voters. A wrong drop only
  * fails the put, because `drop` does not affect a published file.
  */
-export function dropAbandoned({ group, memberCalls }: NodeParts): Feature {
+export function dropAbandoned({ group, memberCalls }: FilesHost): Feature {
   /** The rounds since each staged file was last known to be claimed. */
   let ages = new Map<string, number>();
   async function check(node: NodeId, files: readonly FileRecord[]): Promise<void> {

@@ -1,6 +1,4 @@
 import { Semaphore, sleep, TimeShare } from "@octopii/common";
-import type { Timekeeper } from "../../cluster/time/timekeeper.js";
-import type { NodeParts } from "../../context/node-parts.js";
 import { encodeFileEntry, packVersion } from "../../protocol/envelope.js";
 import type { FileRecord } from "../../protocol/file-entry.js";
 import { isFileRef } from "../../protocol/file-ref.js";
@@ -10,6 +8,7 @@ import { CoreError } from "../../types/errors.js";
 import type { StateFiles } from "../../types/executor-hooks.js";
 import { type Feature, roundMs } from "../../types/feature.js";
 import type { PurgedUploads } from "../../types/files.js";
+import type { FilesHost } from "../files-host.js";
 
 /** Each new leader starts over, so the wait between a scan and its deletes must be short. */
 const maxPauseMs = 600_000;
@@ -43,9 +42,8 @@ const createInterruptedError = (): CoreError =>
  * long an unused upload stays.
  */
 export class UploadCollector implements Feature {
-  readonly #node: NodeParts;
+  readonly #host: FilesHost;
   readonly #refs: StateFiles;
-  readonly #timekeeper: Timekeeper;
   readonly #catalog: FileCatalog;
   readonly #sweeps = new Set<Sweep>();
   readonly #purges = new Semaphore(1);
@@ -59,18 +57,17 @@ export class UploadCollector implements Feature {
   #cleanMark = "";
   #pause: { roundsLeft: number; readonly sweep: Sweep; end(): void } | null = null;
 
-  constructor(node: NodeParts, refs: StateFiles, timekeeper: Timekeeper) {
-    this.#node = node;
+  constructor(host: FilesHost, refs: StateFiles) {
+    this.#host = host;
     this.#refs = refs;
-    this.#timekeeper = timekeeper;
-    this.#catalog = node.group.stateMachine.files;
+    this.#catalog = host.group.stateMachine.files;
     this.#catalog.subscribe((change) => this.#onCatalogChange(change));
     refs.owner = {
       isUsable: (ref) => this.#isUsable(ref),
       onStored: (ref) => {
         for (const { unused } of this.#sweeps) unused.delete(ref);
       },
-      requestScan: () => node.scheduler.nextTurn(() => void this.#scanForCommand()),
+      requestScan: () => host.scheduler.nextTurn(() => void this.#scanForCommand()),
     };
   }
 
@@ -83,7 +80,7 @@ export class UploadCollector implements Feature {
     if (!this.#isTrustedLeader() || this.#cleanMark === this.#getMark()) return;
     this.#isRunning = true;
     void this.#collect()
-      .catch((error: unknown) => this.#node.logger.debug({ error }, "Unused uploads remain"))
+      .catch((error: unknown) => this.#host.logger.debug({ error }, "Unused uploads remain"))
       .finally(() => {
         this.#isRunning = false;
       });
@@ -119,10 +116,10 @@ export class UploadCollector implements Feature {
   }
 
   async #runSweep<Result>(run: (sweep: Sweep) => Promise<Result>): Promise<Result> {
-    const { raft } = this.#node.group;
+    const { raft } = this.#host.group;
     const term = raft.status().currentTerm;
     await raft.readIndex();
-    const share = new TimeShare(this.#node, 10, 20);
+    const share = new TimeShare(this.#host, 10, 20);
     const sweep = { term, share, unused: this.#catalog.cloneUploads() };
     this.#sweeps.add(sweep);
     try {
@@ -151,7 +148,7 @@ export class UploadCollector implements Feature {
 
   /** Whether the grace of any upload ends within `withinMs`. */
   async #hasExpiring(sweep: Sweep, withinMs: number): Promise<boolean> {
-    const time = await this.#timekeeper.readCurrent();
+    const time = await this.#host.clusterTime.readCurrent();
     for (const page of listPages(sweep.unused)) {
       if (page.some((file) => this.#getGraceLeft(file, time) <= withinMs)) return true;
       await sweep.share.step();
@@ -162,8 +159,8 @@ export class UploadCollector implements Feature {
   async #deleteExpired(sweep: Sweep): Promise<PurgedUploads> {
     const counts = { deletedCount: 0, youngCount: 0 };
     if (sweep.unused.size === 0) return counts;
-    const { group, scheduler } = this.#node;
-    const time = await this.#timekeeper.readCurrent();
+    const { group, scheduler } = this.#host;
+    const time = await this.#host.clusterTime.readCurrent();
     for (const page of listPages(sweep.unused)) {
       // Nothing may wait between listing a page, this check and the proposals. The executor would
       // queue them, so they go to Raft directly.
@@ -187,14 +184,14 @@ export class UploadCollector implements Feature {
 
   /** A time ahead of the cluster's comes from wrong clocks, and must not keep a file for years. */
   #getGraceLeft(file: FileRecord, time: number): number {
-    const now = this.#node.clock.now();
+    const now = this.#host.clock.now();
     const ageMs = time - (file.uploadedAt as number);
     if (ageMs < 0) this.#seenEarlyAt.getOrInsert(file, now);
     return this.#refs.graceMs - Math.max(ageMs, now - (this.#seenEarlyAt.get(file) ?? now));
   }
 
   #isUsable(ref: string): boolean {
-    const { addressBook, raft } = this.#node.group;
+    const { addressBook, raft } = this.#host.group;
     if (addressBook.version.current < packVersion) return true;
     const file = this.#catalog.find(ref);
     if (file === undefined) return false;
@@ -216,13 +213,13 @@ export class UploadCollector implements Feature {
 
   /** An entry that is pending during a scan may be lost, which changes only the term. */
   #getMark(): string {
-    const term = this.#node.group.raft.status().currentTerm;
+    const term = this.#host.group.raft.status().currentTerm;
     return `${term} ${this.#refs.position} ${this.#catalog.index}`;
   }
 
   /** The scan of a state that is diverged, halted or being replaced may miss a reference. */
   #isTrustedLeader(): boolean {
-    const { raft, alarms, stateMachine, isOutvoted } = this.#node.group;
+    const { raft, alarms, stateMachine, isOutvoted } = this.#host.group;
     if (raft.stoppedBy !== null || raft.status().role !== "leader" || isOutvoted) return false;
     const alarm = alarms.get("stateDiverged");
     const isUndecided = alarm?.type === "stateDiverged" && alarm.minorityNodes.length === 0;
@@ -230,7 +227,7 @@ export class UploadCollector implements Feature {
   }
 
   #isValid({ term }: Sweep): boolean {
-    return term === this.#node.group.raft.status().currentTerm && this.#isTrustedLeader();
+    return term === this.#host.group.raft.status().currentTerm && this.#isTrustedLeader();
   }
 
   #expectValid(sweep: Sweep): void {

@@ -1,16 +1,15 @@
 import { getErrorMessage, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import type { Timekeeper } from "../../cluster/time/timekeeper.js";
-import type { NodeParts } from "../../context/node-parts.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import { type HoldRequest, type HoldState, holdMethod } from "../../protocol/file-methods.js";
-import { type FileKeeper, holdPollMs } from "../../storage/files/file-keeper.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { PutProgress } from "../../types/files.js";
+import type { FileCallsHost, FilesHost } from "../files-host.js";
+import { type FileKeeper, holdPollMs } from "../keeper/file-keeper.js";
 
-export interface FileParts extends NodeParts {
+export interface FileParts extends FilesHost {
   readonly files: FileKeeper;
-  readonly timekeeper: Timekeeper;
+  readonly calls: FileCallsHost;
 }
 
 export interface PutLimits {

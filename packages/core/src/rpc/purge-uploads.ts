@@ -1,9 +1,9 @@
-import type { NodeParts } from "../../context/node-parts.js";
-import { collectUploadsMethod } from "../../protocol/file-methods.js";
-import type { AttemptLimits } from "../../protocol/retry.js";
-import type { UploadCollector } from "../../storage/files/upload-collector.js";
-import type { PurgedUploads } from "../../types/files.js";
-import type { Forwarder } from "../forwarder.js";
+import type { NodeParts } from "../context/node-parts.js";
+import type { UploadCollector } from "../files/leader/upload-collector.js";
+import { collectUploadsMethod } from "../protocol/file-methods.js";
+import type { AttemptLimits } from "../protocol/retry.js";
+import type { PurgedUploads } from "../types/files.js";
+import type { Forwarder } from "./forwarder.js";
 
 interface PurgeParts extends NodeParts {
   readonly forwarder: Forwarder;

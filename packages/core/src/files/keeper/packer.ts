@@ -1,10 +1,10 @@
 import { hash } from "node:crypto";
 import { copyBytes } from "@octopii/common";
 import type { Random, Timer } from "@octopii/interfaces";
-import type { NodeParts } from "../../context/node-parts.js";
 import type { FileContent } from "../../protocol/file-entry.js";
-import type { CopyStore } from "./copy-store.js";
-import type { PackMember, PackStore } from "./pack-store.js";
+import type { CopyStore } from "../disk/copy-store.js";
+import type { PackMember, PackStore } from "../disk/pack-store.js";
+import type { FilesHost } from "../files-host.js";
 
 /** These two limits bound what the removal of one file rewrites. */
 const maxPackBytes = 256 * 1024;
@@ -36,7 +36,7 @@ interface PackerOwner {
 
 /** Collects small files, and writes one pack at a time. Needs cluster version 3. */
 export class Packer {
-  readonly #node: NodeParts;
+  readonly #host: FilesHost;
   readonly #owner: PackerOwner;
   /** Includes the files of the running write. */
   readonly #queue = new Map<string, Queued>();
@@ -46,8 +46,8 @@ export class Packer {
   #isWriting = false;
   #isUrgent = false;
 
-  constructor(node: NodeParts, owner: PackerOwner) {
-    this.#node = node;
+  constructor(host: FilesHost, owner: PackerOwner) {
+    this.#host = host;
     this.#owner = owner;
   }
 
@@ -91,7 +91,7 @@ export class Packer {
     if (this.#isWriting || this.#queue.size === 0) return;
     const fillsPack = this.#queuedBytes >= maxPackBytes || this.#queue.size >= maxPackMembers;
     if (this.#isUrgent || fillsPack) void this.#flush();
-    else this.#timer ??= this.#node.scheduler.setTimer(lingerMs, () => void this.#flush());
+    else this.#timer ??= this.#host.scheduler.setTimer(lingerMs, () => void this.#flush());
   }
 
   async #flush(): Promise<void> {
@@ -123,7 +123,7 @@ export class Packer {
 
   async #write(batch: readonly Queued[], bytes: number): Promise<void> {
     const owner = this.#owner;
-    const { group, dependencies } = this.#node;
+    const { group, random } = this.#host;
     const files = batch.filter(({ id }) => !group.stateMachine.files.isGone(id));
     const isForced = files.some((file) => file.isForced);
     if (files.length < minPackMembers && !isForced) {
@@ -133,7 +133,7 @@ export class Packer {
       }
       return;
     }
-    this.#random ??= dependencies.random.fork("packs");
+    this.#random ??= random.fork("packs");
     const claim = owner.copies.space.claim();
     try {
       // The space is measured in this folder.

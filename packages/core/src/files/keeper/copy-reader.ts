@@ -2,14 +2,14 @@ import { getErrorCode, getErrorMessage, linkSignals, sleep } from "@octopii/comm
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
-import type { NodeParts } from "../../context/node-parts.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import type { FileContent } from "../../protocol/file-entry.js";
 import { type CopyRequest, copyMethod, type WantedFile } from "../../protocol/file-methods.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
-import { blockBytes } from "./blocks.js";
+import { blockBytes } from "../disk/blocks.js";
+import type { CopyStore } from "../disk/copy-store.js";
+import type { FilesHost } from "../files-host.js";
 import type { CopyCleaner } from "./copy-cleaner.js";
-import type { CopyStore } from "./copy-store.js";
 
 interface ReadOptions {
   readonly start?: number;
@@ -53,14 +53,14 @@ type Bytes = AsyncGenerator<Uint8Array, void, void>;
 
 /** Reads verified bytes from this node's copies and from those of the other members. */
 export class CopyReader {
-  readonly #node: NodeParts;
+  readonly #host: FilesHost;
   readonly #owner: CopyReaderOwner;
   readonly #limits: ReturnType<typeof resolveShippingLaneOptions>;
 
-  constructor(node: NodeParts, owner: CopyReaderOwner) {
-    this.#node = node;
+  constructor(host: FilesHost, owner: CopyReaderOwner) {
+    this.#host = host;
     this.#owner = owner;
-    this.#limits = resolveShippingLaneOptions(node.config.shippingLane);
+    this.#limits = resolveShippingLaneOptions(host.config.shippingLane);
   }
 
   /**
@@ -71,7 +71,7 @@ export class CopyReader {
    */
   async *read(file: WantedFile & { readonly name?: string }, options: ReadOptions = {}): Bytes {
     const { id, size, checksum, node } = file;
-    const { config, group, scheduler } = this.#node;
+    const { config, group, scheduler } = this.#host;
     const { cleaner, closed } = this.#owner;
     const { end = size, signal, isBulk = true } = options;
     const ownId = config.id;
@@ -123,7 +123,7 @@ export class CopyReader {
    * @throws {CoreError} `FILE_LOST` where the copy is missing or damaged.
    */
   async *readOwn({ start, end, isBulk, ...file }: CopyRequest): Bytes {
-    const { clock } = this.#node;
+    const { clock } = this.#host;
     const { copies, cleaner, closed } = this.#owner;
     await this.#owner.load();
     const small = copies.has(file.id) ? undefined : await this.#owner.readSmall(file);
@@ -159,7 +159,7 @@ export class CopyReader {
 
   /** Reads every copy slowly, so that damage is repaired while other members' copies are good. */
   async scrub(): Promise<void> {
-    const { clock, scheduler, group } = this.#node;
+    const { clock, scheduler, group } = this.#host;
     const { closed } = this.#owner;
     const catalog = group.stateMachine.files;
     await sleep(scheduler, firstPassMs, closed);
@@ -185,7 +185,7 @@ export class CopyReader {
   }
 
   async *#fetch(member: NodeId, request: CopyRequest, signal: AbortSignal | undefined): Bytes {
-    const { scheduler, memberCalls } = this.#node;
+    const { scheduler, memberCalls } = this.#host;
     const stop = new AbortController();
     const unlink = linkSignals(stop, signal);
     // A member whose disk hangs keeps its connection. The caller's own pauses do not count.

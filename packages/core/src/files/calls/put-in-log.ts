@@ -1,4 +1,9 @@
-import { type FileEntry, maxLoggedBytes, type StageEntry } from "../../protocol/file-entry.js";
+import {
+  type FileEntry,
+  type FileResult,
+  maxLoggedBytes,
+  type StageEntry,
+} from "../../protocol/file-entry.js";
 import type { RetryState } from "../../protocol/retry.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { FileParts } from "./collect-majority.js";
@@ -10,15 +15,15 @@ const maxOverheadBytes = 384;
  * Puts a small file with a single entry that carries its content.
  * @param state - Records whether an attempt may have taken effect.
  * @param commit - Commits an entry, resending it as needed, and returns the catalog's result.
- * @returns The file's ID, `exists` or `full`. Null if nothing has changed, and the caller must
+ * @returns That result. Null if nothing has changed, and the caller must
  *   stage the file instead.
  */
 export async function putInLog(
   { config, group, files }: FileParts,
   file: Omit<StageEntry, "type"> & { readonly replace: boolean; readonly bytes: Uint8Array },
   state: RetryState,
-  commit: (entry: FileEntry, state: RetryState) => Promise<string>,
-): Promise<string | null> {
+  commit: (entry: FileEntry, state: RetryState) => Promise<FileResult>,
+): Promise<FileResult | null> {
   const entryBytes = file.size + Buffer.byteLength(JSON.stringify(file.name)) + maxOverheadBytes;
   if (file.size > maxLoggedBytes || entryBytes > config.maxEntryBytes) return null;
   if (!files.logRoom.isAvailable) return null;
@@ -28,7 +33,7 @@ export async function putInLog(
     await claim.ensure(2 * entryBytes);
     const after = group.raft.status().commitIndex;
     const result = await commit({ ...file, type: "put", after }, state);
-    if (result !== "stale") return result;
+    if (result.status !== "stale") return result;
     if (!state.mayHaveRun) return null;
     const message =
       "The put was resent after a failure, and the cluster no longer knows whether an earlier attempt took effect. Check the name with stat().";

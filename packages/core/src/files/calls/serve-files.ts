@@ -22,25 +22,31 @@ import {
   putFileMethod,
 } from "../../protocol/file-methods.js";
 import { refPrefix, uploadName } from "../../protocol/file-ref.js";
-import { CoreError } from "../../types/errors.js";
+import { wrapHandler } from "../../protocol/wrap-handler.js";
+import { CoreError, closedNodeError } from "../../types/errors.js";
 import type { Files, PutOptions, PutProgress } from "../../types/files.js";
 import type { NodeOperation } from "../../types/operation.js";
-import { wrapHandler } from "../node-service.js";
 import type { FileParts } from "./collect-majority.js";
+import { FilePutter } from "./file-putter.js";
+import { NodeFiles } from "./node-files.js";
 
 const minPulseMs = 10;
 const maxPulseMs = 60_000;
 
 const operations = { stat: "readFile", list: "listFiles", delete: "deleteFile" } as const;
 
-/** Registers the handlers of the calls on files that clients and other members make. */
-export function serveFiles(node: FileParts, backend: FileBackend, expectOpen: () => unknown): void {
-  const { config, dependencies, permissions, files: keeper } = node;
-  const { router } = node.rpc;
+/**
+ * Registers the handlers of the calls on files that clients and other members make.
+ * @returns The backend for the calls of this node's own process.
+ */
+export function serveFiles(node: FileParts): FileBackend {
+  const { config, router, calls, files: keeper } = node;
+  const putter = new FilePutter(node);
+  const backend = new NodeFiles(node, putter, true);
   const files = createFiles(backend, node.scheduler);
   function permit({ peer }: RpcContext, operation: NodeOperation, name: unknown): void {
     if (typeof name !== "string") throw createMalformedError();
-    permissions.checkFileCall(peer, operation, name, dependencies.allowFileClients);
+    calls.checkPermission(peer, operation, name);
   }
   async function call(request: FileCall, { timeoutMs, signal }: PutOptions, context: RpcContext) {
     if (!Object.hasOwn(operations, objectOrEmpty(request).type as string))
@@ -66,7 +72,7 @@ export function serveFiles(node: FileParts, backend: FileBackend, expectOpen: ()
       const { name } = request as PutRequest;
       permit(context, "putFile", name === uploadName ? refPrefix : name);
       // The client starts to use up its stream at the first reply, so a refusal must precede that.
-      expectOpen();
+      if (!calls.isAccepting) throw closedNodeError();
       const call = { files, scheduler: node.scheduler, signal: context.signal };
       return put(call, request as PutRequest, freeEach(rest as AsyncIterable<Uint8Array>));
     }),
@@ -84,6 +90,7 @@ export function serveFiles(node: FileParts, backend: FileBackend, expectOpen: ()
     }),
   );
   router.handle(claimsMethod, () => [...keeper.claims]);
+  return new NodeFiles(node, putter, false);
 }
 
 /** Passes a stream's first request and the remaining ones to `handle`, and converts its errors. */

@@ -1,12 +1,13 @@
 import { hash } from "node:crypto";
 import { orAborted, Semaphore, toAbortError } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
-import type { Lifecycle } from "../../context/lifecycle.js";
 import { encodeFileEntry, orderVersion, packVersion } from "../../protocol/envelope.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import {
+  decodeFileResult,
   type FileContent,
   type FileEntry,
+  type FileResult,
   getStageIndex,
   type StageEntry,
   toFileInfo,
@@ -24,7 +25,6 @@ import { watchProgress } from "../../protocol/watch-progress.js";
 import { maxFiles } from "../../replication/file-catalog.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { FileInfo, PutOptions, PutProgress } from "../../types/files.js";
-import type { Proposer } from "../proposer.js";
 import { collectMajority, type FileParts, type PutLimits } from "./collect-majority.js";
 import { putInLog } from "./put-in-log.js";
 
@@ -38,8 +38,7 @@ const ignore = (): void => undefined;
  * file, and commits `publish`. Only that last entry changes what readers see.
  */
 export class FilePutter {
-  readonly #life: Lifecycle<FileParts>;
-  readonly #proposer: Proposer;
+  readonly #parts: FileParts;
   /** A burst waits here, outside its timeout. A small file does not wait for large ones. */
   readonly #smallTurns = new Semaphore(256);
   readonly #largeTurns = new Semaphore(64);
@@ -49,14 +48,13 @@ export class FilePutter {
   #outage: CoreError | undefined;
   #random: Random | undefined;
 
-  constructor(life: Lifecycle<FileParts>, proposer: Proposer) {
-    this.#life = life;
-    this.#proposer = proposer;
+  constructor(parts: FileParts) {
+    this.#parts = parts;
   }
 
   /** Returns 16 random hexadecimal digits, which tell one call's entries from another's. */
   createTag(): string {
-    this.#random ??= this.#life.context.dependencies.random.fork("files");
+    this.#random ??= this.#parts.random.fork("files");
     const halves = [this.#random.uint32(), this.#random.uint32()];
     return halves.map((half) => half.toString(16).padStart(8, "0")).join("");
   }
@@ -69,11 +67,11 @@ export class FilePutter {
     entry: FileEntry,
     { timeoutMs, signal }: AttemptLimits,
     state: RetryState = new RetryState(true),
-  ): Promise<string> {
+  ): Promise<FileResult> {
     const data = encodeFileEntry(entry);
     const attempt = async (limits: AttemptLimits): Promise<Uint8Array | null> => {
       try {
-        return await this.#proposer.forSessions.send(data, limits, undefined);
+        return await this.#parts.calls.propose(data, limits);
       } catch (cause) {
         const error = toCallerError(cause);
         if (isCoreError(error, "OCTOPII_UNAVAILABLE") && error.details.limit === "stage")
@@ -84,17 +82,20 @@ export class FilePutter {
       }
     };
     for (;;) {
-      const attempts = this.#life.createRetryContext({ timeoutMs, ...(signal && { signal }) });
-      const result = await attempts.run(attempt, state, this.#life.pending);
-      if (result !== null) return Buffer.from(result).toString();
-      await this.#life.context.retryTimers.sleep(maxRetryDelayMs, signal);
+      const attempts = this.#parts.calls.createRetryContext({
+        timeoutMs,
+        ...(signal && { signal }),
+      });
+      const result = await attempts.run(attempt, state, this.#parts.calls.pending);
+      if (result !== null) return decodeFileResult(result);
+      await this.#parts.calls.sleep(maxRetryDelayMs, signal);
     }
   }
 
   async put(name: string, source: PutSource, options: PutOptions): Promise<FileInfo> {
-    const parts = this.#life.expectRunning();
+    const parts = this.#parts;
     const run = (stop: AbortController) => this.#put(parts, name, source, options, stop);
-    return this.#life.transfers.runPut([options.signal, parts.files.closed], run);
+    return this.#parts.calls.transfers.runPut([options.signal, parts.files.closed], run);
   }
 
   async #put(
@@ -104,7 +105,7 @@ export class FilePutter {
     options: PutOptions,
     stop: AbortController,
   ): Promise<FileInfo> {
-    const { config, clock } = this.#life.context;
+    const { config, clock } = this.#parts;
     const limits: PutLimits = {
       timeoutMs: options.timeoutMs ?? config.requestTimeoutMs,
       signal: stop.signal,
@@ -151,14 +152,16 @@ export class FilePutter {
   /** An older member would reject the entries without an alarm, and so lack the catalog. */
   async #expectVersion({ group }: FileParts, version: number, limits: PutLimits): Promise<void> {
     if (group.addressBook.version.current >= version) return;
-    await this.#retry(limits, async () => this.#proposer.expectClusterVersion(version));
+    await this.#retry(limits, async () => this.#parts.calls.expectClusterVersion(version));
   }
 
   #retry<Result>(
     { timeoutMs, signal }: PutLimits,
     attempt: (limits: AttemptLimits) => Promise<Result>,
   ): Promise<Result> {
-    return this.#life.createRetryContext({ timeoutMs, signal }).run(attempt, new RetryState(true));
+    return this.#parts.calls
+      .createRetryContext({ timeoutMs, signal })
+      .run(attempt, new RetryState(true));
   }
 
   /** The cluster's first upload logs the key. If several do so at once, the first entry counts. */
@@ -169,7 +172,7 @@ export class FilePutter {
   ): Promise<{ name: string; uploadedAt: number }> {
     const { raft, stateMachine } = parts.group;
     if (stateMachine.files.uploadKey === undefined) {
-      const key = this.#life.context.dependencies.random.bytes(32).toHex();
+      const key = this.#parts.random.bytes(32).toHex();
       await this.commit({ type: "key", key }, limits).catch((error: unknown) => {
         throw withOutcome(error, "failed");
       });
@@ -180,14 +183,14 @@ export class FilePutter {
   }
 
   /** A wrong clock may be holding the cluster's time back, which must not shorten the grace. */
-  async #getUploadTime({ timekeeper }: FileParts, limits: PutLimits): Promise<number> {
-    const time = await this.#retry(limits, () => timekeeper.readCurrent());
-    return Math.ceil(time + timekeeper.maxLagMs);
+  async #getUploadTime({ clusterTime }: FileParts, limits: PutLimits): Promise<number> {
+    const time = await this.#retry(limits, () => clusterTime.readCurrent());
+    return Math.ceil(time + clusterTime.maxLagMs);
   }
 
   /** During an outage, each batch of a long queue would otherwise wait for a timeout of its own. */
   async #waitForTurn(turns: Semaphore, { timeoutMs, signal }: PutLimits): Promise<void> {
-    const { clock } = this.#life.context;
+    const { clock } = this.#parts;
     const queuedAt = clock.now();
     await turns.acquire(signal);
     const idleMs = clock.now() - Math.max(queuedAt, this.#progressAt);
@@ -197,7 +200,7 @@ export class FilePutter {
   }
 
   #recordProgress(): void {
-    this.#progressAt = this.#life.context.clock.now();
+    this.#progressAt = this.#parts.clock.now();
     this.#outage = undefined;
   }
 
@@ -257,18 +260,18 @@ export class FilePutter {
     const publishing = new RetryState(true);
     let id: string | undefined;
     files.claims.add(tag);
-    this.#life.pending.begin();
+    this.#parts.calls.pending.begin();
     try {
       // A commit does not say which members have the file, which `onProgress` reports.
       if (bytes !== undefined && !wantsProgress) {
         const commit = (entry: FileEntry, state: RetryState) => this.commit(entry, limits, state);
         const result = await putInLog(parts, { ...stage, replace, bytes }, publishing, commit);
-        if (result === "full") throw createFullError();
-        if (result === "exists") throw createExistsError(name);
-        if (result !== null) return this.#recordProgress();
+        if (result !== null) {
+          expectApplied(result, name);
+          return this.#recordProgress();
+        }
       }
-      id = await this.commit(stage, limits);
-      if (id === "full") throw createFullError();
+      id = expectApplied(await this.commit(stage, limits), name);
       // Raft changes its configuration after a whole batch of entries, and so after the catalog.
       if (group.raft.status().appliedIndex < getStageIndex(id))
         await this.#retry(limits, (left) => group.raft.readIndex(left));
@@ -285,23 +288,28 @@ export class FilePutter {
       await collectMajority(parts, request, { ...limits, onProgress });
       const upload = isUpload && { uploadedAt: await this.#getUploadTime(parts, limits) };
       const publish = { type: "publish", ...file, replace, ...upload } as const;
-      const result = await this.commit(publish, limits, publishing);
-      if (result === "exists") throw createExistsError(name);
-      if (result !== id) throw createDroppedError();
+      expectApplied(await this.commit(publish, limits, publishing), name);
       id = undefined;
     } catch (error) {
       if (isCoreError(error, "OCTOPII_UNAVAILABLE") || isCoreError(error, "OCTOPII_TIMEOUT"))
         this.#outage = error;
       // If this entry is lost, the leader drops the file itself; see `dropAbandoned`.
-      if (id !== undefined && id !== "full")
+      if (id !== undefined)
         this.commit({ type: "drop", id }, { timeoutMs: limits.timeoutMs }).catch(ignore);
       // An upload has no effect until a command stores the reference, which this caller lacks.
       throw withOutcome(error, isUpload ? "failed" : publishing.outcome);
     } finally {
       files.claims.delete(tag);
-      this.#life.pending.end();
+      this.#parts.calls.pending.end();
     }
   }
+}
+
+/** Returns the file's ID, or throws the error for the catalog's refusal. */
+function expectApplied(result: FileResult, name: string): string {
+  if (result.status === "applied") return result.id;
+  if (result.status === "exists") throw createExistsError(name);
+  throw result.status === "full" ? createFullError() : createDroppedError();
 }
 
 const createFullError = (): CoreError =>

@@ -1,25 +1,21 @@
-import { minFreedBytes, type RateLimit, ratesKey, sleep } from "@octopii/common";
-import type { NodeContext } from "../../context/node-context.js";
+import { minFreedBytes, type RateLimit, sleep } from "@octopii/common";
 import { type HandOver, handOver, splitBytes } from "../../protocol/file-methods.js";
-import { blockBytes } from "./blocks.js";
+import { blockBytes } from "../disk/blocks.js";
+import type { FilesHost } from "../files-host.js";
 
 /** The initial window of a stream, which a larger message would overdraw for a paused reader. */
 const maxMessageBytes = 256 * 1024;
 /** Under a rate limit, messages shrink with the number of streams, so that none looks stalled. */
 const streamsPerWrite = 8;
 
-type Dependencies = Pick<NodeContext, "config" | "clock" | "scheduler" | "lane">;
-
 /** Turns a file's chunks into messages. All its streams share the shipping lane's rate limit. */
 export class CopySender {
-  readonly #node: Dependencies;
-  readonly #rate: RateLimit | undefined;
+  readonly #host: FilesHost;
   /** The streams that wait for the rate limit. */
   #waitingCount = 0;
 
-  constructor(node: Dependencies) {
-    this.#node = node;
-    [this.#rate] = Reflect.get(node.lane, ratesKey) as readonly RateLimit[];
+  constructor(host: FilesHost) {
+    this.#host = host;
   }
 
   /** Takes over the chunks of a `CopyReader`, and passes on whatever is not bytes. */
@@ -27,8 +23,8 @@ export class CopySender {
     chunks: AsyncIterable<Header | Uint8Array>,
     signal: AbortSignal,
   ): AsyncGenerator<Header | Uint8Array | HandOver, void, void> {
-    const rate = this.#rate;
-    const maxBytes = Math.min(maxMessageBytes, this.#node.config.maxEntryBytes);
+    const { rate, config } = this.#host;
+    const maxBytes = Math.min(maxMessageBytes, config.maxEntryBytes);
     let sentBytes = 0;
     for await (const chunk of chunks) {
       if (!(chunk instanceof Uint8Array)) {
@@ -49,7 +45,7 @@ export class CopySender {
 
   /** Resolves with the start of `bytes`, once the rate allows it. */
   async #pace(rate: RateLimit, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-    const { clock, scheduler } = this.#node;
+    const { clock, scheduler } = this.#host;
     const shares = Math.ceil(++this.#waitingCount / streamsPerWrite);
     const part = bytes.subarray(0, Math.ceil(rate.maxWriteBytes / shares));
     const delayMs = rate.reserve(part.length, clock.now());

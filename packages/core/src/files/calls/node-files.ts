@@ -1,6 +1,5 @@
 import { linkSignals, settlesWithin } from "@octopii/common";
 import { listMembers } from "@octopii/raft";
-import type { Lifecycle } from "../../context/lifecycle.js";
 import type { FileBackend } from "../../protocol/create-files.js";
 import { type FileRecord, toFileInfo } from "../../protocol/file-entry.js";
 import { createNotFoundError, createUndeletableError } from "../../protocol/file-errors.js";
@@ -9,19 +8,24 @@ import type { PutSource } from "../../protocol/put-source.js";
 import { type AttemptLimits, type RetryContext, RetryState } from "../../protocol/retry.js";
 import type { FileCatalog } from "../../replication/file-catalog.js";
 import { readIndexForClient } from "../../replication/read-index.js";
-import { CoreError, createOpenTimeoutError, isCoreError } from "../../types/errors.js";
+import {
+  CoreError,
+  closedNodeError,
+  createOpenTimeoutError,
+  isCoreError,
+} from "../../types/errors.js";
 import type { FileInfo, PutOptions } from "../../types/files.js";
 import type { FileParts } from "./collect-majority.js";
 import type { FilePutter } from "./file-putter.js";
 
 /** Runs the calls on files that are made on this node, or sent to it by a client. */
 export class NodeFiles implements FileBackend {
-  readonly #life: Lifecycle<FileParts>;
+  readonly #parts: FileParts;
   readonly #putter: FilePutter;
   readonly #isRemote: boolean;
 
-  constructor(life: Lifecycle<FileParts>, putter: FilePutter, isRemote: boolean) {
-    this.#life = life;
+  constructor(parts: FileParts, putter: FilePutter, isRemote: boolean) {
+    this.#parts = parts;
     this.#putter = putter;
     this.#isRemote = isRemote;
   }
@@ -43,7 +47,7 @@ export class NodeFiles implements FileBackend {
       if (type === "stat") return file && toFileInfo(file);
       if (file === undefined) return false;
       // A lost file blocks changes of voters, so an operator must be able to delete it.
-      if (file.uploadedAt !== undefined && !this.#life.expectRunning(true).files.isLost(file.id))
+      if (file.uploadedAt !== undefined && !this.#parts.files.isLost(file.id))
         throw createUndeletableError();
       if (await this.#delete(catalog, file.id, attempts.limits)) return true;
     }
@@ -62,7 +66,8 @@ export class NodeFiles implements FileBackend {
     });
     const entry = { type: "delete", id, tag } as const;
     const result = await this.#putter.commit(entry, limits, state).finally(unsubscribe);
-    if (result === id || !state.mayHaveRun) return result === id;
+    if (result.status === "applied") return true;
+    if (!state.mayHaveRun) return false;
     if (isOwn !== undefined) return isOwn;
     const message =
       "The file is gone, but this node has caught up from a snapshot, which does not say which call removed it. Check the name with stat().";
@@ -70,12 +75,12 @@ export class NodeFiles implements FileBackend {
   }
 
   open(request: OpenRequest, signal: AbortSignal): AsyncGenerator<FileRecord | Uint8Array> {
-    const { group } = this.#life.expectRunning();
+    const { group } = this.#parts;
     const mustMove = (): boolean =>
       this.#isRemote &&
-      !this.#life.isAccepting &&
+      !this.#parts.calls.isAccepting &&
       listMembers(group.raft.status().configuration).length > 1;
-    return this.#life.transfers.runRead(this.#read(request, signal), mustMove);
+    return this.#parts.calls.transfers.runRead(this.#read(request, signal), mustMove);
   }
 
   async *#read(request: OpenRequest, signal: AbortSignal): AsyncGenerator<FileRecord | Uint8Array> {
@@ -117,12 +122,17 @@ export class NodeFiles implements FileBackend {
     range: { start: number; end: number; signal: AbortSignal },
     { timeoutMs }: AttemptLimits,
   ) {
-    const { files, scheduler } = this.#life.expectRunning(true);
+    const { files, scheduler } = this.#parts;
     const reads = new Map<AsyncGenerator<Uint8Array, void, void>, AbortController>();
     const begin = async (isReversed: boolean) => {
       const stop = new AbortController();
       linkSignals(stop, range.signal);
-      const chunks = files.reader.read(file, { ...range, signal: stop.signal, isReversed, isBulk: false });
+      const chunks = files.reader.read(file, {
+        ...range,
+        signal: stop.signal,
+        isReversed,
+        isBulk: false,
+      });
       reads.set(chunks, stop);
       const { done, value } = await chunks.next();
       return { file, chunks, first: done ? [] : [value] };
@@ -150,11 +160,12 @@ export class NodeFiles implements FileBackend {
   /** A client retries on another member, so its calls make one attempt here. */
   #createAttempts({ timeoutMs }: FileRequest, signal: AbortSignal | undefined): RetryContext {
     const limits = { ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) };
-    return this.#life.createRetryContext({ ...limits, retry: !this.#isRemote });
+    return this.#parts.calls.createRetryContext({ ...limits, retry: !this.#isRemote });
   }
 
   async #catchUp({ consistency }: FileRequest, limits: AttemptLimits): Promise<FileCatalog> {
-    const { group } = this.#life.expectRunning();
+    const { group, calls } = this.#parts;
+    if (!calls.isAccepting) throw closedNodeError();
     group.expectConsistentLog();
     if (consistency === "stale") return group.stateMachine.files;
     if (this.#isRemote) await readIndexForClient(group.raft, limits);

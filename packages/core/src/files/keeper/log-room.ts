@@ -1,11 +1,11 @@
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
-import type { NodeParts } from "../../context/node-parts.js";
 import { getMinFreeBytes } from "../../options/min-free-space.js";
 import { packVersion } from "../../protocol/envelope.js";
 import type { Feature } from "../../types/feature.js";
 import type { DiskUsage } from "../../types/status.js";
+import type { FilesHost } from "../files-host.js";
 
 /** A report expires, so that a member that is down does not slow the puts. */
 const reportRounds = 5;
@@ -18,30 +18,30 @@ const noRoomMethod: OneWayMethod<null> = defineOneWay("octopii.file-no-room", cb
  * so every member must have the room that files need: twice `minFreeBytes`.
  */
 export class LogRoom implements Feature {
-  readonly #node: NodeParts;
+  readonly #host: FilesHost;
   readonly #getUsage: () => DiskUsage | null;
   /** The members that lack room, with the rounds until their reports expire. */
   readonly #reports = new Map<NodeId, number>();
 
-  constructor(node: NodeParts, getUsage: () => DiskUsage | null) {
-    this.#node = node;
+  constructor(host: FilesHost, getUsage: () => DiskUsage | null) {
+    this.#host = host;
     this.#getUsage = getUsage;
     // The router lets only members call this method.
-    node.rpc.router.onOneWay(noRoomMethod, (_message, { peer: { nodeId } }) => {
+    host.router.onOneWay(noRoomMethod, (_message, { peer: { nodeId } }) => {
       if (nodeId !== null) this.#reports.set(nodeId, reportRounds);
     });
   }
 
   get isAvailable(): boolean {
-    const { group, dependencies } = this.#node;
+    const { group, hasSnapshots } = this.#host;
     // Without snapshots, the log is never compacted, and would keep deleted files forever.
-    if (dependencies.stateMachine.snapshot === undefined) return false;
+    if (!hasSnapshots) return false;
     return group.addressBook.version.current >= packVersion && this.#reports.size === 0;
   }
 
   /** Reports at once that this node has no room. Call it when a copy cannot be written. */
   report(): void {
-    const { config, group, memberCalls } = this.#node;
+    const { config, group, memberCalls } = this.#host;
     if (this.#reports.get(config.id) === reportRounds) return;
     this.#reports.set(config.id, reportRounds);
     if (group.addressBook.version.current < packVersion) return;
@@ -54,7 +54,7 @@ export class LogRoom implements Feature {
       if (rounds > 1) this.#reports.set(id, rounds - 1);
       else this.#reports.delete(id);
     }
-    const { config, group } = this.#node;
+    const { config, group } = this.#host;
     const { freeBytes = null, totalBytes = null } = this.#getUsage() ?? {};
     const isShort = freeBytes !== null && freeBytes < 2 * getMinFreeBytes(config, totalBytes ?? 0);
     if (isShort || group.alarms.get("diskLow")) this.report();

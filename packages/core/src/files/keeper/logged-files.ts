@@ -1,10 +1,10 @@
 import { getErrorCode } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Entry, Index } from "@octopii/raft";
-import type { NodeParts } from "../../context/node-parts.js";
 import { decodeEnvelope } from "../../protocol/envelope.js";
 import { type FileContent, getStageIndex, maxLoggedBytes } from "../../protocol/file-entry.js";
 import type { AttemptLimits } from "../../protocol/retry.js";
+import type { FilesHost } from "../files-host.js";
 import type { Packer, Urgency } from "./packer.js";
 
 /** The entries that a snapshot reads from the log, and saves, at once. */
@@ -31,13 +31,13 @@ interface LoggedFilesOwner {
 export class LoggedFiles {
   /** The files that were saved before their entries were applied. Those may not have committed. */
   readonly unconfirmed: Set<string> = new Set();
-  readonly #node: NodeParts;
+  readonly #host: FilesHost;
   readonly #owner: LoggedFilesOwner;
 
-  constructor(node: NodeParts, owner: LoggedFilesOwner) {
-    this.#node = node;
+  constructor(host: FilesHost, owner: LoggedFilesOwner) {
+    this.#host = host;
     this.#owner = owner;
-    node.group.snapshotGate.attach((index) => this.secure(index));
+    host.group.snapshotGate.attach((index) => this.secure(index));
   }
 
   /** Returns the content of a file if the log still has it. The caller must not keep it. */
@@ -45,7 +45,7 @@ export class LoggedFiles {
     const queued = this.#owner.packer.peek(id);
     if (queued !== undefined || size > maxLoggedBytes) return queued;
     const index = getStageIndex(id);
-    const { compactedIndex, lastIndex } = this.#node.group.raft.status();
+    const { compactedIndex, lastIndex } = this.#host.group.raft.status();
     if (index <= compactedIndex || index > lastIndex) return undefined;
     const [entry] = await this.#readEntries(index, index);
     const file = entry && decodeLoggedFile(entry);
@@ -65,13 +65,13 @@ export class LoggedFiles {
     } catch {
       if (!(await this.#isOnOtherVoters(index))) await this.#saveAll(index, "forced");
     }
-    const { unsaved } = this.#node.group.stateMachine.files;
+    const { unsaved } = this.#host.group.stateMachine.files;
     for (const id of unsaved.keys()) if (getStageIndex(id) <= index) unsaved.delete(id);
   }
 
   async #saveAll(index: Index, urgency: Urgency): Promise<void> {
     const owner = this.#owner;
-    const { raft, stateMachine } = this.#node.group;
+    const { raft, stateMachine } = this.#host.group;
     const { appliedIndex, durableIndex } = raft.status();
     const applied = [...stateMachine.files.unsaved.values()].filter(
       ({ id }) => getStageIndex(id) <= index,
@@ -103,7 +103,7 @@ export class LoggedFiles {
   }
 
   async #isOnOtherVoters(index: Index): Promise<boolean> {
-    const { config, group } = this.#node;
+    const { config, group } = this.#host;
     const { voters } = group.raft.status().configuration;
     const limits = { timeoutMs: config.electionTimeoutMs };
     const holds = async (id: NodeId) => id !== config.id && this.#owner.holdsAll(id, index, limits);
@@ -114,7 +114,7 @@ export class LoggedFiles {
   /** Returns no entry if `from` has been compacted or is corrupt. */
   async #readEntries(from: Index, to: Index): Promise<readonly Entry[]> {
     try {
-      return await this.#node.group.history.read(from, to);
+      return await this.#host.group.history.read(from, to);
     } catch (error) {
       if (getErrorCode(error) === "OCTOPII_WALRUS_CORRUPT") return [];
       throw error;

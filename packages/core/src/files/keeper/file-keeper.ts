@@ -9,7 +9,6 @@ import {
 } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
-import type { NodeParts } from "../../context/node-parts.js";
 import { packVersion } from "../../protocol/envelope.js";
 import {
   type FileContent,
@@ -29,14 +28,15 @@ import type { CatalogChange, FileCatalog } from "../../replication/file-catalog.
 import { CoreError, closedNodeError, isCoreError } from "../../types/errors.js";
 import type { Feature } from "../../types/feature.js";
 import type { FileInfo, FilesStatus } from "../../types/files.js";
+import { CopyStore } from "../disk/copy-store.js";
+import { PackStore } from "../disk/pack-store.js";
+import type { FilesHost } from "../files-host.js";
 import { CopyCleaner } from "./copy-cleaner.js";
 import { CopyReader } from "./copy-reader.js";
 import { CopySender } from "./copy-sender.js";
-import { CopyStore } from "./copy-store.js";
 import type { LogRoom } from "./log-room.js";
 import { LoggedFiles } from "./logged-files.js";
 import { type MissingFile, MissingFiles } from "./missing-files.js";
-import { PackStore } from "./pack-store.js";
 import { Packer } from "./packer.js";
 
 /** How long `hold` waits before it responds with its progress. */
@@ -84,7 +84,7 @@ export class FileKeeper implements Feature {
   readonly claims: Set<string> = new Set();
   /** Aborts when the node closes. */
   readonly closed: AbortSignal;
-  readonly #node: NodeParts;
+  readonly #host: FilesHost;
   readonly #catalog: FileCatalog;
   readonly #logged: LoggedFiles;
   readonly #closer = new AbortController();
@@ -110,20 +110,20 @@ export class FileKeeper implements Feature {
   #round = 0;
   #lacksSpace = false;
 
-  constructor(node: NodeParts, logRoom: LogRoom) {
-    const { config, dependencies } = node;
-    this.#node = node;
-    this.#catalog = node.group.stateMachine.files;
+  constructor(host: FilesHost, logRoom: LogRoom) {
+    const { config, fileSystem } = host;
+    this.#host = host;
+    this.#catalog = host.group.stateMachine.files;
     this.closed = this.#closer.signal;
     const { directory, minFreeBytes } = config;
-    this.copies = new CopyStore({ directory, minFreeBytes, fileSystem: dependencies.fileSystem });
+    this.copies = new CopyStore({ directory, minFreeBytes, fileSystem });
     this.packs = new PackStore(this.copies);
-    this.packer = new Packer(node, this);
+    this.packer = new Packer(host, this);
     this.logRoom = logRoom;
-    this.#logged = new LoggedFiles(node, this);
+    this.#logged = new LoggedFiles(host, this);
     this.cleaner = new CopyCleaner(this.#catalog, this.copies, this.packs);
-    this.reader = new CopyReader(node, this);
-    this.sender = new CopySender(node);
+    this.reader = new CopyReader(host, this);
+    this.sender = new CopySender(host);
     this.#catalog.subscribe((change) => this.#onChange(change));
     if (this.#catalog.index > 0) void this.#catchUp();
   }
@@ -134,7 +134,7 @@ export class FileKeeper implements Feature {
       await this.copies.load();
       await this.packs.load();
       for (const path of this.packs.unreadable)
-        this.#node.logger.warn({ path }, "A pack of small files is damaged");
+        this.#host.logger.warn({ path }, "A pack of small files is damaged");
       this.#isLoaded = true;
       await this.#reconcile();
       void this.reader.scrub();
@@ -224,7 +224,7 @@ export class FileKeeper implements Feature {
 
   /** Handles `holdMethod`. */
   async hold(file: HoldRequest): Promise<HoldState> {
-    const { config, scheduler, group } = this.#node;
+    const { config, scheduler, group } = this.#host;
     if (!this.#isLoaded) await this.load();
     if (this.#transfers.size >= maxTransfers && !this.#transfers.has(file.id))
       throw new CoreError("OCTOPII_BUSY", `Node ${config.id} is storing too many files.`);
@@ -271,8 +271,8 @@ export class FileKeeper implements Feature {
 
   /** Whether a member has applied `index`, and holds every file that was staged up to it. */
   async holdsAll(member: NodeId, index: Index, limits: AttemptLimits): Promise<boolean> {
-    const { group, memberCalls } = this.#node;
-    if (member !== this.#node.config.id)
+    const { group, memberCalls } = this.#host;
+    if (member !== this.#host.config.id)
       return memberCalls.callNow(member, holdsAllMethod, index, limits);
     await this.load();
     return group.raft.status().appliedIndex >= index && this.#holdsUpTo(index);
@@ -312,15 +312,15 @@ export class FileKeeper implements Feature {
     if (this.#requiredIndex === null) void this.#catchUp();
     else this.#startWorkers();
     // A low disk blocks the cluster's commands, which is worse than a backup without deleted files.
-    if (this.#node.group.alarms.get("diskLow")) this.copies.space.isShort = true;
+    if (this.#host.group.alarms.get("diskLow")) this.copies.space.isShort = true;
     this.track(() => this.#cleanUp()).catch((error: unknown) =>
-      this.#node.logger.warn({ error }, "Failed to remove a deleted file"),
+      this.#host.logger.warn({ error }, "Failed to remove a deleted file"),
     );
     this.#updateAlarm();
   }
 
   async #cleanUp(): Promise<void> {
-    const { raft, stateMachine } = this.#node.group;
+    const { raft, stateMachine } = this.#host.group;
     const { unconfirmed } = this.#logged;
     for (const id of unconfirmed) {
       if (stateMachine.rebuilder.isRestoring || this.packer.peek(id) !== undefined) break;
@@ -349,7 +349,7 @@ export class FileKeeper implements Feature {
   async #catchUp(): Promise<void> {
     if (this.#isReadingIndex) return;
     this.#isReadingIndex = true;
-    const { config, group, logger } = this.#node;
+    const { config, group, logger } = this.#host;
     try {
       await this.load();
       const timeoutMs = config.electionTimeoutMs;
@@ -381,7 +381,7 @@ export class FileKeeper implements Feature {
     let count = 0;
     for (const _step of this.#compare()) {
       if (++count % filesPerTurn !== 0) continue;
-      await sleep(this.#node.scheduler, 0, this.closed);
+      await sleep(this.#host.scheduler, 0, this.closed);
       if (this.closed.aborted) return;
     }
     this.#comparisons--;
@@ -423,7 +423,7 @@ export class FileKeeper implements Feature {
   onDamage(id: string, error: unknown): void {
     const file = this.#catalog.get(id);
     if (file === undefined || this.#damaged.has(id)) return;
-    this.#node.logger.warn({ id, error }, "A copy of a file is damaged");
+    this.#host.logger.warn({ id, error }, "A copy of a file is damaged");
     this.#damaged.add(id);
     this.#require(file);
     // A put may have counted this copy.
@@ -452,7 +452,7 @@ export class FileKeeper implements Feature {
   #mayPack({ id, size }: HoldRequest): boolean {
     if (size > maxLoggedBytes || this.hasCopy(id) || this.#transfers.has(id)) return false;
     const isPublished = this.#catalog.get(id) !== undefined && !this.#catalog.isStaged(id);
-    return isPublished && this.#node.group.addressBook.version.current >= packVersion;
+    return isPublished && this.#host.group.addressBook.version.current >= packVersion;
   }
 
   async #fetchIntoPack(file: HoldRequest): Promise<void> {
@@ -504,7 +504,7 @@ export class FileKeeper implements Feature {
       this.#lacksSpace = false;
       return true;
     } catch (error) {
-      this.#node.logger.debug({ id: file.id, error }, "Failed to fetch a file");
+      this.#host.logger.debug({ id: file.id, error }, "Failed to fetch a file");
       this.#lacksSpace ||= isCoreError(error, "OCTOPII_NO_SPACE");
       const isLost = isCoreError(error, "OCTOPII_CORE_FILE_LOST") && (await this.#isLive(file));
       if (isLost && this.#missing.has(file.id)) this.#missing.lost.add(file.id);
@@ -516,13 +516,13 @@ export class FileKeeper implements Feature {
   /** The others may lack a file because it is only staged, or because they have deleted it. */
   async #isLive({ id, name }: FileRecord): Promise<boolean> {
     if (this.#catalog.isStaged(id)) return false;
-    const timeoutMs = this.#node.config.electionTimeoutMs;
+    const timeoutMs = this.#host.config.electionTimeoutMs;
     const isPublished = (): boolean => this.#catalog.find(name)?.id === id;
-    return this.#node.group.raft.readIndex({ timeoutMs }).then(isPublished, () => false);
+    return this.#host.group.raft.readIndex({ timeoutMs }).then(isPublished, () => false);
   }
 
   #updateAlarm(): void {
-    const { alarms } = this.#node.group;
+    const { alarms } = this.#host.group;
     for (const { file, sinceRound } of this.#missing.values()) {
       if (this.#round - sinceRound < alarmRounds) break;
       if (this.#catalog.isStaged(file.id)) continue;
@@ -530,7 +530,7 @@ export class FileKeeper implements Feature {
       if (this.#lacksSpace) remedy = "Its disk has no room for them. Add space, or delete files.";
       if (this.#missing.lost.size > 0)
         remedy = 'No member has some. Put those in "octopii files missing" again, or delete them.';
-      const message = `Node ${this.#node.config.id} has lacked files for a minute. ${remedy}`;
+      const message = `Node ${this.#host.config.id} has lacked files for a minute. ${remedy}`;
       return alarms.raise({ type: "filesMissing", message });
     }
     alarms.clear("filesMissing");

@@ -1,0 +1,53 @@
+import type { PendingWork, RateLimit } from "@octopii/common";
+import type { FileSystem, PeerIdentity, Random } from "@octopii/interfaces";
+import type { RpcRouter } from "@octopii/rpc";
+import type { MemberCalls } from "../protocol/member-calls.js";
+import type { AttemptLimits, RetryContext } from "../protocol/retry.js";
+import type { RaftGroup } from "../replication/raft-group.js";
+import type { BaseDependencies } from "../types/base-dependencies.js";
+import type { CallOptions } from "../types/call-options.js";
+import type { NodeConfig } from "../types/node-options.js";
+import type { NodeOperation } from "../types/operation.js";
+import type { RunningTransfers } from "./running-transfers.js";
+
+type Setting =
+  | "id"
+  | "directory"
+  | "minFreeBytes"
+  | "maxEntryBytes"
+  | "electionTimeoutMs"
+  | "requestTimeoutMs"
+  | "shippingLane";
+
+/** What the files need from the node that runs them. */
+export interface FilesHost extends BaseDependencies {
+  readonly config: Pick<NodeConfig, Setting>;
+  readonly fileSystem: FileSystem;
+  readonly random: Random;
+  /** Has the catalog, Raft and the alarms. */
+  readonly group: RaftGroup;
+  readonly memberCalls: MemberCalls;
+  readonly router: RpcRouter;
+  /** The shipping lane's limit, if it has one. */
+  readonly rate: RateLimit | undefined;
+  /** Whether the state machine has snapshots, without which the log is never compacted. */
+  readonly hasSnapshots: boolean;
+  readonly clusterTime: { readCurrent(): Promise<number>; readonly maxLagMs: number };
+}
+
+/** What the calls on files need besides, because they can outlast an election or `close()`. */
+export interface FileCallsHost {
+  readonly isAccepting: boolean;
+  /** The proposals that `close()` waits for. */
+  readonly pending: PendingWork;
+  readonly transfers: RunningTransfers;
+  createRetryContext(options: CallOptions): RetryContext;
+  /** Makes one attempt to commit an entry, on this node or through the leader. */
+  propose(entry: Uint8Array, limits: AttemptLimits): Promise<Uint8Array>;
+  /** Waits before the next attempt. Rejects once the node has closed. */
+  sleep(delayMs: number, signal: AbortSignal | undefined): Promise<void>;
+  /** @throws {CoreError} `UNAVAILABLE`, which names the members to upgrade. */
+  expectClusterVersion(version: number): void;
+  /** @throws {CoreError} `PERMISSION_DENIED` */
+  checkPermission(peer: PeerIdentity, operation: NodeOperation, name: string): void;
+}
