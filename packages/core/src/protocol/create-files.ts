@@ -118,7 +118,9 @@ function checkCall(call: string, options: PutOptions, rules: typeof writeRules):
   checkCallOptions({ signal: options.signal, timeoutMs: options.timeoutMs } as PutOptions);
 }
 
-/** Resolves once the first bytes are at hand, so that the caller can still send an error instead. */
+/**
+ * Resolves once the first bytes are at hand, so that the caller can still send an error instead.
+ */
 async function openStream(
   backend: FileBackend,
   request: OpenRequest,

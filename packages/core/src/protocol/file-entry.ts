@@ -44,8 +44,8 @@ export interface PutEntry extends Omit<StageEntry, "type"> {
  * name an ID, so a duplicate cannot affect another put. `publish` repeats the size and checksum for
  * the backup, which may not have seen the `stage`. The `tag` of a `delete` names its call.
  *
- * The copies of a large upload may take longer than its grace, so `publish` restarts that. The first
- * `key` sets the secret from which the cluster derives the names of uploads.
+ * The copies of a large upload may take longer than its grace, so `publish` restarts that. The
+ * first `key` sets the secret from which the cluster derives the names of uploads.
  */
 export type FileEntry =
   | StageEntry
@@ -61,7 +61,9 @@ const matches = (pattern: RegExp, value: unknown): boolean =>
 export const isFileId = (value: unknown): value is string =>
   matches(/^\d{1,16}-[\da-f]{16}$/, value);
 
-/** What the catalog has done with an entry. `ignored` means that its ID was not in the right state. */
+/**
+ * What the catalog has done with an entry. `ignored` means that its ID was not in the right state.
+ */
 export type FileResult =
   | { readonly status: "applied"; readonly id: string }
   | { readonly status: "exists" | "full" | "stale" | "ignored" };
@@ -84,7 +86,9 @@ export function toFileRecord(index: number, entry: StageEntry | PutEntry): FileR
 
 export type BackedUpEntry = Exclude<FileEntry, { type: "put" | "key" }>;
 
-/** Returns an entry as a backup sees it: a `put` only publishes a file, and a `key` changes none. */
+/**
+ * Returns an entry as a backup sees it: a `put` only publishes a file, and a `key` changes none.
+ */
 export function toBackedUpEntry(index: number, entry: FileEntry): BackedUpEntry | null {
   if (entry.type === "key") return null;
   if (entry.type !== "put") return entry;

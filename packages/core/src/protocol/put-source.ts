@@ -73,7 +73,9 @@ export class PutSource {
     return this.#head !== null && this.failure === undefined;
   }
 
-  /** Call it first. Resolves with a copy of the whole content, or with null if that is not small. */
+  /**
+   * Call it first. Resolves with a copy of the whole content, or with null if that is not small.
+   */
   async readInline(signal: AbortSignal): Promise<Uint8Array | null> {
     while (this.#stream !== null && this.#size <= maxInlineBytes) {
       const chunk = await this.#next(signal);
@@ -133,7 +135,9 @@ export class PutSource {
     }
   }
 
-  /** A stream may reuse its buffer for the next chunk, which is read only while the head is small. */
+  /**
+   * A stream may reuse its buffer for the next chunk, which is read only while the head is small.
+   */
   #keep(chunk: Uint8Array): void {
     if (chunk.length > 0) this.#head?.push(this.#size <= maxInlineBytes ? copyBytes(chunk) : chunk);
   }

@@ -34,7 +34,8 @@ export type FileSource = Uint8Array | AsyncIterable<Uint8Array> | Blob | Request
 /** Options of {@link Files.upload}. A file that fails a check is never published. */
 export interface UploadOptions {
   /**
-   * A larger file fails with `TOO_LARGE`, and before it is read if its size is known. Default: 64 GiB.
+   * A larger file fails with `TOO_LARGE`, and before it is read if its size is known. Default: 64
+   * GiB.
    */
   readonly maxBytes?: number;
   /**
@@ -48,7 +49,8 @@ export interface UploadOptions {
   readonly signal?: AbortSignal;
   /**
    * How long the cluster may make no progress. It does not limit the whole transfer, or the wait
-   * for the source, for earlier puts of a burst or for a change of voters. Default: `requestTimeoutMs` of the node or client.
+   * for the source, for earlier puts of a burst or for a change of voters. Default:
+   * `requestTimeoutMs` of the node or client.
    */
   readonly timeoutMs?: number;
   /** Called for each voter that copies the file, until the call settles. A throw fails the put. */
@@ -103,15 +105,15 @@ export interface Files {
    *
    * Equal content gives an equal reference in one cluster and its restored backups. A reference
    * cannot be computed from a checksum. Uploading again is always safe, and repairs a lost file.
-   * @throws {CoreError} as {@link put} does, or `STATE_MACHINE_MISMATCH` if the cluster runs a store
-   *   or a hand-written state machine.
+   * @throws {CoreError} as {@link put} does, or `STATE_MACHINE_MISMATCH` if the cluster runs a
+   *   store or a hand-written state machine.
    */
   upload(source: FileSource, options?: UploadOptions): Promise<string>;
   /**
-   * Stores a file under a name, which must not have the form of an upload's reference. Resolves once a majority of the voters has fsynced it and its name has
-   * committed. The other members fetch it in the background. If a client's node fails, the put moves
-   * to another one, unless its end was sent or its stream cannot be read again. Putting the same
-   * content again is safe.
+   * Stores a file under a name, which must not have the form of an upload's reference. Resolves
+   * once a majority of the voters has fsynced it and its name has committed. The other members
+   * fetch it in the background. If a client's node fails, the put moves to another one, unless its
+   * end was sent or its stream cannot be read again. Putting the same content again is safe.
    * @throws {CoreError} `FILE_EXISTS`, `TOO_LARGE`, or `NO_SPACE` if this node or too many voters
    *   would be left with less than twice `minFreeBytes`. `INVALID_INPUT` for a wrong size or
    *   checksum, a stream that ends `truncated`, a used request, or bytes that change during the

@@ -34,8 +34,9 @@ interface CopyReaderOwner {
 
 /**
  * The pieces in a read's first chunks, and in those after its caller has consumed a block within
- * {@link fastBlockMs}. A slower caller gets one at a time. Larger chunks cost less CPU. But a paused
- * download keeps its chunk, and a put sees its progress over a slow link only in whole messages.
+ * {@link fastBlockMs}. A slower caller gets one at a time. Larger chunks cost less CPU. But a
+ * paused download keeps its chunk, and a put sees its progress over a slow link only in whole
+ * messages.
  */
 const downloadPieces = { first: 1, fast: 4 };
 const bulkPieces = { first: 8, fast: 16 };

@@ -72,7 +72,8 @@ export class UploadCollector implements Feature {
   }
 
   runRound(): void {
-    // Checking in each round also ends a sweep whose state was outvoted and has been repaired since.
+    // Checking in each round also ends a sweep whose state was outvoted and has been repaired
+    // since.
     for (const sweep of this.#sweeps) if (!this.#isValid(sweep)) this.#sweeps.delete(sweep);
     const pause = this.#pause;
     if (pause !== null && (--pause.roundsLeft <= 0 || !this.#sweeps.has(pause.sweep))) pause.end();

@@ -35,10 +35,10 @@ interface Census {
  * Finds the uploads that a typed state refers to. Nothing here is replicated or counted.
  *
  * A state may contain a reference without a file, because an operator has deleted a lost upload, or
- * a migration has stored it. Commands must still be able to copy and rewrite such a record. Searching
- * a large state for each forged reference would block the leader, so a scan remembers those
- * references. No command can add to them. That takes a migration or a new field, which replaces the
- * schema, or the removal of a file, which the owner reports with {@link forgetScans}.
+ * a migration has stored it. Commands must still be able to copy and rewrite such a record.
+ * Searching a large state for each forged reference would block the leader, so a scan remembers
+ * those references. No command can add to them. That takes a migration or a new field, which
+ * replaces the schema, or the removal of a file, which the owner reports with {@link forgetScans}.
  */
 export class FileRefs implements StateFiles {
   readonly graceMs: number;
