@@ -1,4 +1,5 @@
 import {
+  clockFaults,
   dataLossFaults,
   faultKinds,
   nonMembershipChanges,
@@ -55,14 +56,19 @@ export const drawFileFaults = (seed: number): Partial<Profile> =>
     },
   ]);
 
-/** A leader deletes an upload only after two seconds, so most seeds have rarer faults. */
+/**
+ * A leader deletes an upload only after two seconds, so most seeds have rarer faults. A quarter of
+ * them have mostly wrong clocks, which are otherwise a few kinds among dozens.
+ */
 export function drawUploadFaults(seed: number): Partial<Profile> {
-  const { fixed = fileProfile.fixed, ...ranges } = drawFileFaults(seed);
-  const meanMsBetweenFaults = createRandom(`${seed}/pace`).pick([300, 800, 1_500]);
+  const random = createRandom(`${seed}/pace`);
+  const meanMsBetweenFaults = random.pick([300, 800, 1_500]);
+  const clocks = { fixed: { ...fileProfile.fixed, faults: [...clockFaults, "power"] as const } };
+  const ranges: Partial<Profile> = random.chance(1, 4) ? clocks : drawFileFaults(seed);
   return {
     ...ranges,
     tuning: deployProfile.tuning ?? {},
     operations: [60, 120],
-    fixed: { ...fixed, meanMsBetweenFaults, coreFirst: false },
+    fixed: { ...(ranges.fixed ?? fileProfile.fixed), meanMsBetweenFaults, coreFirst: false },
   };
 }

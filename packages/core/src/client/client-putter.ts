@@ -89,15 +89,19 @@ export class ClientPutter {
    * A node without uploads refuses the empty name with an internal error. Checking the version
    * beforehand would need the permission to propose, which a client that only uploads may lack.
    * @returns Whether the upload may have met such a node, and the cluster has uploads now.
-   * @throws {CoreError} `UNAVAILABLE` with the members to upgrade.
+   * @throws {CoreError} `UNAVAILABLE` if the cluster stays at an older version.
    */
   async #waitForUploads(put: Put, error: unknown): Promise<boolean> {
     if (!isCoreError(error, "OCTOPII_INTERNAL") || put.acceptedAttempts > 0) return false;
     if (!put.source.isRepeatable) return false;
+    const address = this.#channel.preferredAddress;
     const timeoutMs = Math.min(put.request.timeoutMs, maxCallTimeoutMs);
     const options = { timeoutMs, signal: put.signal, idempotent: true };
     await this.#channel.call(versionMethod, packVersion, options).catch((cause: unknown) => {
-      throw withOutcome(cause, "failed");
+      if (!isCoreError(cause, "OCTOPII_UNAVAILABLE")) throw withOutcome(cause, "failed");
+      // The node's own message does not count that node among the older members.
+      const message = `An upload needs cluster version ${packVersion}, but the node at ${address} runs an older release of Octopii. Upgrade every member.`;
+      throw new CoreError("OCTOPII_UNAVAILABLE", message, { cause });
     });
     return true;
   }

@@ -112,3 +112,19 @@ it("applies a later put that has the tag of an earlier one", () => {
   expect([apply(put(1, "b", 1)), catalog.find("b")?.id]).toEqual([second, second]);
   expect(catalog.count).toBe(2);
 });
+
+it("keeps the first key, and takes no named file for an upload, also in a snapshot", async () => {
+  const { catalog, apply, publish } = setUp();
+  const [named, upload] = ["b", "a"].map((digit) => `octopii-file-${digit.repeat(64)}`);
+  publish(apply(stage(1, named)));
+  for (const digit of "12") apply({ type: "key", key: digit.repeat(64) });
+  publish(apply({ ...stage(2, upload), uploadedAt: 0 }));
+  const copy = new FileCatalog();
+  await restore(copy, encodeCatalog(catalog.view()));
+  for (const one of [catalog, copy]) {
+    expect(one.uploadKey).toBe("1".repeat(64));
+    expect(one.cloneUploads().keysArray()).toEqual([upload]);
+    expect(one.list("").map(({ name }) => name)).toEqual([named]);
+    expect(one.listPublished().map(({ name }) => name)).toEqual([named, upload]);
+  }
+});

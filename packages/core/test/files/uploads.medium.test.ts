@@ -237,9 +237,11 @@ it("purges the unused uploads that are past their grace, through any member", as
   const young = await upload("c");
   const admin = connect("admin");
   await run(admin.purgeLogAt("n2:7000"));
-  expect(
-    await Promise.all([await exists(used), await exists(unused), await exists(young)]),
-  ).toEqual([true, false, true]);
+  expect([await exists(used), await exists(unused), await exists(young)]).toEqual([
+    true,
+    false,
+    true,
+  ]);
   expect(Buffer.concat([...image(2).values()]).includes("the erased content")).toBe(false);
   expect(await run(admin.purgeUploads())).toEqual({ deletedCount: 0, youngCount: 1 });
 });
