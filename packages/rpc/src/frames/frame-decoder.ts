@@ -1,4 +1,5 @@
 import { copyToOwnBuffer, FrameReader, freeBytes, minFreedBytes, readU32 } from "@octopii/common";
+import { markShared } from "../io/shared-buffer.js";
 import {
   formatVersion,
   frameTypes,
@@ -15,7 +16,8 @@ const preallocateBytes = 66_560;
 export interface FrameSink {
   /**
    * Handles a frame whose body is `bytes[start, end)`. The sink may retain views of it. The
-   * buffer of a MESSAGE of at least `minFreedBytes` holds nothing else. Must not throw.
+   * buffer of a frame of at least `minFreedBytes` holds nothing else. A buffer that holds several
+   * frames cannot be transferred, which would empty the others. Must not throw.
    * @param extra - The header's type-specific field.
    * @returns null, or a problem, which stops the decoder permanently.
    */
@@ -142,13 +144,17 @@ export class FrameDecoder {
     if (this.#isNested)
       this.#reader.maxPreallocateBytes = Math.max(preallocateBytes, 2 * (end - start));
     const isView = !this.#reader.isFrameOwned;
-    if (isView && type === frameTypes.message && end - start >= minFreedBytes) {
+    const isShared = isView && bytes.buffer.byteLength > lengthBytes + end - start;
+    if (isShared && end - start >= minFreedBytes) {
       const body = copyToOwnBuffer(bytes.subarray(start + headerBytes, end));
       this.#problem = this.#sink.onFrame(type, flags, extra, callId, body, 0, body.length);
       return;
     }
     // The sink keeps nothing of a CREDIT, which often shares its chunk with a part of a message.
-    this.#isChunkLent ||= isView && type !== frameTypes.credit;
+    if (isView && !this.#isChunkLent && type !== frameTypes.credit) {
+      this.#isChunkLent = true;
+      if (isShared) markShared(bytes.buffer);
+    }
     this.#problem = this.#sink.onFrame(type, flags, extra, callId, bytes, start + headerBytes, end);
   }
 }
