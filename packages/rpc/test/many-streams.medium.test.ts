@@ -124,6 +124,26 @@ it("does not let idle sources keep the memory that they have reserved", async ()
   expect([download.messages.length, download.end]).toEqual([20, "done"]);
 });
 
+it("does not delay a download behind subscriptions with large messages", async () => {
+  const { server, client, time } = createHarness({ server: { maxMemoryBytes: 4 * mib } });
+  const message = new Uint8Array(64 * kib);
+  server.router.handleStream(upload, async function* () {
+    for (;;) {
+      yield message;
+      await new Promise<void>((resolve) => time.setTimer(400, resolve));
+    }
+  });
+  server.router.handleStream(blobs, async function* () {
+    yield* Array(20).fill(message);
+  });
+  const subscriptions = Array.from({ length: 8 }, () => read(client.stream(upload, [])));
+  for (let round = 0; round < 20; round++) await time.advance(100);
+  const download = read(client.stream(blobs, []));
+  await time.settle();
+  expect([download.messages.length, download.end]).toEqual([20, "done"]);
+  expect(Math.min(...subscriptions.map(({ messages }) => messages.length))).toBeGreaterThan(2);
+});
+
 it("pulls no message from a source without credit", async () => {
   const { server, client, time } = createHarness();
   const source = createSource(new Uint8Array(64 * kib));

@@ -5,6 +5,10 @@ import type { Endpoint } from "../connection/endpoint.js";
 const maxStartsPerTurn = 32;
 /** A source that takes longer than this may be idle, and loses its reservation. */
 const maxReservationMs = 500;
+/** A source that takes this long for a message counts as slow for its next {@link slowTurns}. */
+const slowSourceMs = 100;
+/** One turn would not do, because a slow source has its next message ready after a long wait. */
+const slowTurns = 8;
 /** How often waiting calls check for memory that other connections have released. */
 const pollMs = 100;
 
@@ -12,9 +16,23 @@ const pollMs = 100;
 export interface Pull {
   /** The size of the call's last message if that was large, otherwise 0. Null before the first. */
   expectedBytes: number | null;
+  /** How many more times the call waits with the slow sources. */
+  slowTurns: number;
   isGranted: boolean;
   /** Called when the call's turn has come. Must not use the writer. */
   wake(): void;
+}
+
+/** Calls that wait in order for a reservation, and the total that such calls hold. */
+interface Line {
+  readonly waiting: Set<Pull>;
+  reservedBytes: number;
+}
+
+interface Reservation {
+  readonly line: Line;
+  readonly bytes: number;
+  readonly at: number;
 }
 
 /** The state of the server's stream that a {@link PullQueue} depends on. */
@@ -33,17 +51,19 @@ export interface PullQueueOwner {
  * message that exists can only be kept or fail its call. So a call that has sent a large message
  * reserves as much again before it pulls the next one, and such calls take turns. Calls with small
  * messages pass them. A call without credit is not in the queue, and an idle source soon loses its
- * reservation, so neither blocks the others.
+ * reservation, so neither blocks the others. Slow sources, such as subscriptions, hold theirs most
+ * of the time, so they have a line of their own, and do not delay each message of a download.
  */
 export class PullQueue {
   readonly #owner: PullQueueOwner;
   readonly #maxMemoryBytes: number;
-  /** The waiting calls in order: those that expect a large message, and the others. */
-  readonly #large = new Set<Pull>();
+  readonly #fast: Line = { waiting: new Set(), reservedBytes: 0 };
+  readonly #slow: Line = { waiting: new Set(), reservedBytes: 0 };
+  /** The line that goes first, because the other one has had the last turn. */
+  #nextLine: Line = this.#fast;
+  /** The waiting calls that expect no large message, in order. */
   readonly #small = new Set<Pull>();
-  /** Oldest first. */
-  readonly #reservations = new Map<Pull, { readonly bytes: number; readonly at: number }>();
-  #reservedBytes = 0;
+  readonly #reservations = new Map<Pull, Reservation>();
   #startsThisTurn = 0;
   #timer: Timer | null = null;
 
@@ -56,14 +76,14 @@ export class PullQueue {
   enter(pull: Pull): boolean {
     if (pull.isGranted) return true;
     if (pull.expectedBytes === 0 && this.#hasRoomForSmall()) return true;
-    (pull.expectedBytes ? this.#large : this.#small).add(pull);
+    (pull.expectedBytes ? this.#getLine(pull).waiting : this.#small).add(pull);
     this.serve();
     return pull.isGranted;
   }
 
   /** Call this once the pulled message is queued, and when the call ends. */
   leave(pull: Pull): void {
-    const wasWaiting = this.#large.delete(pull) || this.#small.delete(pull);
+    const wasWaiting = this.#getLine(pull).waiting.delete(pull) || this.#small.delete(pull);
     if (!wasWaiting && !pull.isGranted) return;
     pull.isGranted = false;
     this.#release(pull);
@@ -77,19 +97,34 @@ export class PullQueue {
       this.#small.delete(pull);
       grant(pull);
     }
-    for (const pull of this.#large) {
-      if (!this.#hasRoomForLarge()) break;
-      const bytes = pull.expectedBytes ?? 0;
-      this.#reservations.set(pull, { bytes, at: this.#owner.endpoint.clock.now() });
-      this.#reservedBytes += bytes;
-      this.#large.delete(pull);
-      grant(pull);
-    }
-    if (this.#large.size + this.#small.size > 0)
+    const first = this.#nextLine;
+    this.#serveLine(first);
+    this.#serveLine(this.#getOther(first));
+    if (this.#fast.waiting.size + this.#slow.waiting.size + this.#small.size > 0)
       this.#timer ??= this.#owner.endpoint.scheduler.setTimer(pollMs, () => this.#poll());
     else {
       this.#timer?.cancel();
       this.#timer = null;
+    }
+  }
+
+  #getLine(pull: Pull): Line {
+    return pull.slowTurns > 0 ? this.#slow : this.#fast;
+  }
+
+  #getOther(line: Line): Line {
+    return line === this.#fast ? this.#slow : this.#fast;
+  }
+
+  #serveLine(line: Line): void {
+    for (const pull of line.waiting) {
+      if (!this.#hasRoomForLarge(line)) break;
+      const bytes = pull.expectedBytes ?? 0;
+      this.#reservations.set(pull, { line, bytes, at: this.#owner.endpoint.clock.now() });
+      line.reservedBytes += bytes;
+      line.waiting.delete(pull);
+      this.#nextLine = this.#getOther(line);
+      grant(pull);
     }
   }
 
@@ -103,8 +138,12 @@ export class PullQueue {
   }
 
   #release(pull: Pull): void {
-    this.#reservedBytes -= this.#reservations.get(pull)?.bytes ?? 0;
+    const reservation = this.#reservations.get(pull);
+    if (reservation === undefined) return;
+    reservation.line.reservedBytes -= reservation.bytes;
     this.#reservations.delete(pull);
+    const wasSlow = this.#owner.endpoint.clock.now() - reservation.at >= slowSourceMs;
+    pull.slowTurns = wasSlow ? slowTurns : Math.max(0, pull.slowTurns - 1);
   }
 
   #countStart(): boolean {
@@ -127,12 +166,13 @@ export class PullQueue {
   }
 
   /** Above half of the budget, each stream queues only one message, which leaves room for calls. */
-  #hasRoomForLarge(): boolean {
-    const usedBytes = this.#owner.measureBacklog() + this.#reservedBytes;
+  #hasRoomForLarge(line: Line): boolean {
+    const backlog = this.#owner.measureBacklog();
+    const reservedBytes = this.#fast.reservedBytes + this.#slow.reservedBytes;
     const { memoryBytes } = this.#owner.endpoint.counters;
     const max = this.#maxMemoryBytes;
-    if (usedBytes === 0) return memoryBytes < max;
-    return usedBytes < max / 16 && memoryBytes + this.#reservedBytes < max / 2;
+    if (backlog + reservedBytes === 0) return memoryBytes < max;
+    return backlog + line.reservedBytes < max / 16 && memoryBytes + reservedBytes < max / 2;
   }
 }
 
