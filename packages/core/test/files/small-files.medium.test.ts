@@ -1,6 +1,9 @@
+import { Writable } from "node:stream";
 import type { ClusterSettings } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
-import { type Files, inspectNode, keyValueStore, recoverCluster } from "../../src/index.js";
+import { CopyStore } from "../../src/files/disk/copy-store.js";
+import { PackStore } from "../../src/files/disk/pack-store.js";
+import { type Files, inspectNode, recoverCluster, type StateMachine } from "../../src/index.js";
 import { createContent, mib, readAll, startFiles } from "./support.js";
 
 const ids = [1, 2, 3];
@@ -10,7 +13,7 @@ const getContent = (at: number): Buffer => createContent(1_000 + at, at);
 const putAll = (files: Files, some: number[]) =>
   Promise.all(some.map((at) => files.put(`${at}`, getContent(at))));
 
-async function setUp(settings?: ClusterSettings, createMachine = keyValueStore) {
+async function setUp(settings?: ClusterSettings, createMachine?: () => StateMachine) {
   const cluster = await startFiles(settings, createMachine);
   const { run, world, node, leader, getProcess, listCopies, connect } = cluster;
   // The members agree on the cluster's version, and measure their disks.
@@ -41,6 +44,23 @@ async function setUp(settings?: ClusterSettings, createMachine = keyValueStore) 
           : open(path, options),
       );
       return () => spy.mockRestore();
+    },
+    /** Makes every read of a byte in a node's first pack fail, until that pack is replaced. */
+    breakSector(id: number, offset: number): void {
+      const { fileSystem, disk } = getProcess(id);
+      const path = listCopies(id).find((one) => one.endsWith(".pack")) as string;
+      const size = disk.readDurable(path)?.length;
+      const open = fileSystem.open.bind(fileSystem);
+      const error = Object.assign(new Error("input/output error"), { code: "EIO" });
+      vi.spyOn(fileSystem, "open").mockImplementation(async (opened, options) => {
+        const file = await open(opened, options);
+        if (opened !== path || (await file.size()) !== size) return file;
+        const read = file.read.bind(file);
+        vi.spyOn(file, "read").mockImplementation((bytes, at) =>
+          at <= offset && offset < at + bytes.length ? Promise.reject(error) : read(bytes, at),
+        );
+        return file;
+      });
     },
     async measure(id: number): Promise<number> {
       const space = await run(Promise.resolve(getProcess(id).fileSystem.getSpace?.("/data")));
@@ -224,6 +244,19 @@ it("purges deleted files from packs, the log and a damaged pack, and keeps the r
   for (const id of ids) await cluster.expectFiles(id, odd);
 });
 
+it("creates no cluster in a directory that has only packs", async () => {
+  const cluster = await startWithPacks();
+  const packs = [...cluster.image(2)].filter(([path]) => /^\/data\/blobs($|\/packs)/.test(path));
+  cluster.crash(...ids);
+  cluster.wipe(...ids);
+  cluster.tamper(2, (image) => {
+    for (const [path, bytes] of packs) image.set(path, bytes);
+  });
+  await cluster.start();
+  await cluster.expectNoLeader(5_000);
+  expect(cluster.listPacks(2)).toHaveLength(1);
+});
+
 it("reads a pack whose first list is damaged without another member", async () => {
   const cluster = await startWithPacks({ size: 1 });
   await cluster.purge(1);
@@ -232,6 +265,86 @@ it("reads a pack whose first list is damaged without another member", async () =
   await cluster.start();
   await cluster.elect();
   await cluster.expectFiles(1, numbers);
+});
+
+it("reads a pack whose first list is in an unreadable sector", async () => {
+  const { run, getProcess, breakSector } = await startWithPacks({ size: 1 });
+  breakSector(1, 10);
+  const packs = new PackStore(new CopyStore({ ...getProcess(1), directory: "/data" }));
+  await run(packs.load({ isReadOnly: true }));
+  expect([...packs.ids]).toHaveLength(numbers.length - 1);
+});
+
+it("purges a pack that has an unreadable sector", async () => {
+  const { run, leader, settle, breakSector, expectFiles, purge, findOnDisk } =
+    await startWithPacks();
+  breakSector(2, 20_000);
+  await expectFiles(2, numbers);
+  await settle();
+  await run(leader().files.delete("39"));
+  await purge(2);
+  expect(findOnDisk(2, "/data")).toEqual(numbers.slice(0, 39));
+  await expectFiles(2, numbers.slice(0, 39));
+});
+
+it("keeps a file for a running backup although it is deleted before it has a copy", async () => {
+  const { run, world, node, findOnDisk } = await setUp({
+    size: 1,
+    options: { trailingEntries: 0 },
+  });
+  const { files } = node(1);
+  // The backup reads this file first, so the paused sink holds it back from the small one.
+  await run(files.put("-", createContent(mib, -1)));
+  await run(files.put("0", getContent(0)));
+  const resumed = Promise.withResolvers<void>();
+  const sink = new Writable({
+    highWaterMark: 0,
+    write(_chunk, _encoding, done) {
+      void resumed.promise.then(() => done());
+    },
+  });
+  const backup = node(1).backup(sink);
+  await world.runFor(20);
+  await run(files.delete("0"));
+  expect(findOnDisk(1, "/data/blobs")).toEqual([]);
+  await world.runFor(2_000);
+  await run(node(1).snapshot());
+  resumed.resolve();
+  expect((await run(backup)).files).toMatchObject({ count: 2, lostCount: 0 });
+});
+
+it("saves small files from the log of a halted replica after a power cut", async () => {
+  let created = 0;
+  const createMachine = (): StateMachine => {
+    const isPoisoned = [2, 4].includes(++created);
+    return {
+      apply(command) {
+        if (isPoisoned) throw new Error("poisoned");
+        return command;
+      },
+      query: (request) => request,
+      snapshot: () => [],
+      restore: async () => undefined,
+    };
+  };
+  const cluster = await setUp({}, createMachine);
+  const { run, world, node, leader, breakCopies, findOnDisk, settle } = cluster;
+  await run(
+    node(1)
+      .propose(new Uint8Array(1))
+      .catch(() => undefined),
+  );
+  await world.runUntil(() => node(2).status().halted !== null);
+  await world.runUntil(() => [1, 3].some((id) => node(id).status().role === "leader"));
+  breakCopies(2);
+  await run(putAll(leader().files, numbers));
+  await world.runFor(200);
+  expect([findOnDisk(2, "/data/log"), findOnDisk(2, "/data/blobs")]).toEqual([numbers, []]);
+  cluster.crash(2);
+  await cluster.start(2);
+  await settle();
+  expect(node(2).status().halted).not.toBeNull();
+  expect(findOnDisk(2, "/data/blobs")).toEqual(numbers);
 });
 
 it("scrubs and repairs a member of a pack, and erases both of its copies", async () => {

@@ -58,7 +58,7 @@ export class Quarantine {
   /** Whether the data directory has held a copy of a replicated file. */
   async hasCopies(): Promise<boolean> {
     const names = await this.#list(`${this.#directory}/${copiesFolder}`);
-    return names.some((name) => /^[0-9a-f]{2}$/.test(name));
+    return names.some((name) => /^([0-9a-f]{2}|packs)$/.test(name));
   }
 
   /** Whether `state` in `folder` has files. The empty folders that a move leaves do not count. */

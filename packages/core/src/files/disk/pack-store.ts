@@ -30,6 +30,12 @@ interface Pack {
 
 const ignore = (): void => undefined;
 
+/** A bad sector fails only the reads that include it. */
+function ignoreBadSector(error: unknown): null {
+  if (getErrorCode(error) === "EIO") return null;
+  throw error;
+}
+
 /**
  * The copies of small files that share a file in `blobs/packs`, and with it an inode and an fsync.
  *
@@ -40,6 +46,7 @@ const ignore = (): void => undefined;
 export class PackStore {
   /** The packs without a readable list. They may contain any file, also a deleted one. */
   readonly unreadable: Set<string> = new Set();
+  readonly #copies: CopyStore;
   readonly #fileSystem: FileSystem;
   readonly #folder: string;
   readonly #folders: FolderSyncer;
@@ -48,10 +55,11 @@ export class PackStore {
   /** The packs that still contain removed members, oldest first. */
   readonly #dirty = new Map<Pack, { index: Index; readonly ids: Set<string> }>();
 
-  constructor({ fileSystem, root, folders }: CopyStore) {
-    this.#fileSystem = fileSystem;
-    this.#folder = `${root}/packs`;
-    this.#folders = folders;
+  constructor(copies: CopyStore) {
+    this.#copies = copies;
+    this.#fileSystem = copies.fileSystem;
+    this.#folder = `${copies.root}/packs`;
+    this.#folders = copies.folders;
   }
 
   get ids(): Iterable<string> {
@@ -71,10 +79,7 @@ export class PackStore {
       const path = `${this.#folder}/${name}`;
       if (name.endsWith(".tmp") && !isReadOnly) await this.#fileSystem.remove(path);
       if (!name.endsWith(".pack")) return;
-      const list = await this.#withPack(path, readList).catch((error: unknown) => {
-        if (getErrorCode(error) === "EIO") return null;
-        throw error;
-      });
+      const list = await this.#withPack(path, readList).catch(ignoreBadSector);
       if (list === null) this.unreadable.add(path);
       else this.#add(path, list);
     });
@@ -181,8 +186,15 @@ export class PackStore {
       pack.list = [[], []];
       return;
     }
+    const read = async (file: File): Promise<void> => {
+      if ((await file.read(bytes, 0).catch(ignoreBadSector)) !== null) return;
+      // The error may be temporary, so only a member with a repaired copy of its own is given up.
+      bytes.fill(0);
+      for (const { id, start, end } of kept)
+        if (!this.#copies.has(id)) await file.read(bytes.subarray(start, end), start);
+    };
     // The members of a missing or short pack become zeros, which their next read finds damaged.
-    await this.#withPack(pack.path, (file) => file.read(bytes, 0)).catch(ifMissing(0));
+    await this.#withPack(pack.path, read).catch(ifMissing(undefined));
     const members = kept.map(({ id, start, end }) => ({ id, bytes: bytes.subarray(start, end) }));
     await this.#replace(pack.path, members);
     pack.list = toList(members);
@@ -235,16 +247,16 @@ function listMembers(list: PackList): { id: string; start: number; end: number }
 /** Returns the first intact one of a pack's two lists, or null. */
 async function readList(pack: File): Promise<PackList | null> {
   const size = await pack.size();
-  const frame = new Uint8Array(frameBytes);
-  for (const isFirst of [true, false]) {
+  const readOne = async (isFirst: boolean): Promise<PackList | null> => {
+    const frame = new Uint8Array(frameBytes);
     await pack.read(frame, isFirst ? 0 : Math.max(0, size - frameBytes));
     const length = readU32(frame, 0);
-    if (length === 0 || frameBytes + length > size) continue;
+    if (length === 0 || frameBytes + length > size) return null;
     const json = Buffer.alloc(length);
     await pack.read(json, isFirst ? frameBytes : size - frameBytes - length);
-    if (crc32(json) === readU32(frame, 4)) return JSON.parse(json.toString()) as PackList;
-  }
-  return null;
+    return crc32(json) === readU32(frame, 4) ? (JSON.parse(json.toString()) as PackList) : null;
+  };
+  return (await readOne(true).catch(ignoreBadSector)) ?? readOne(false);
 }
 
 /** Rejects with the first failure, but only when no call is running. */

@@ -66,6 +66,11 @@ export class CopyCleaner {
     return () => this.#retentions.delete(getIndex);
   }
 
+  /** Whether a copy must stay if it left the catalog at `index`. */
+  isRetained(index: Index): boolean {
+    return [...this.#retentions].some((getIndex) => index > getIndex());
+  }
+
   /** Runs a pass, unless one is running. Rejects at its end if a removal has failed. */
   async run(signal: AbortSignal): Promise<void> {
     if (this.#isRunning) return;
@@ -84,7 +89,7 @@ export class CopyCleaner {
     const batch: Promise<unknown>[] = [];
     let count = 0;
     for (const [id, index] of this.#garbage) {
-      if (signal.aborted || (!isShort && this.#isRetained(index))) break;
+      if (signal.aborted || (!isShort && this.isRetained(index))) break;
       if (this.#readers.has(id)) continue;
       if (++count > maxRemovalsPerPass) break;
       // A damaged member of a pack has been repaired with a copy of its own, so a file may be both.
@@ -102,9 +107,5 @@ export class CopyCleaner {
 
   #has(id: string): boolean {
     return this.#copies.has(id) || this.#packs.has(id);
-  }
-
-  #isRetained(index: Index): boolean {
-    return [...this.#retentions].some((getIndex) => index > getIndex());
   }
 }

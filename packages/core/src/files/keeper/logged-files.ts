@@ -72,7 +72,7 @@ export class LoggedFiles {
   async #saveAll(index: Index, urgency: Urgency): Promise<void> {
     const owner = this.#owner;
     const { raft, stateMachine } = this.#host.group;
-    const { appliedIndex, durableIndex } = raft.status();
+    const { appliedIndex, compactedIndex, durableIndex } = raft.status();
     const applied = [...stateMachine.files.unsaved.values()].filter(
       ({ id }) => getStageIndex(id) <= index,
     );
@@ -92,7 +92,8 @@ export class LoggedFiles {
     };
     while (applied.length > 0) await saveEach(applied.splice(0, filesPerBatch));
     const end = Math.min(index, durableIndex);
-    for (let next = appliedIndex + 1; next <= end;) {
+    // While an earlier snapshot is being restored, the log starts after the applied index.
+    for (let next = Math.max(appliedIndex, compactedIndex) + 1; next <= end;) {
       const entries = await this.#readEntries(next, end);
       if (entries.length === 0) return;
       const files = entries.flatMap((entry) => decodeLoggedFile(entry) ?? []);

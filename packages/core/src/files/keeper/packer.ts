@@ -5,6 +5,7 @@ import type { FileContent } from "../../protocol/file-entry.js";
 import type { CopyStore } from "../disk/copy-store.js";
 import type { PackMember, PackStore } from "../disk/pack-store.js";
 import type { FilesHost } from "../files-host.js";
+import type { CopyCleaner } from "./copy-cleaner.js";
 
 /** These two limits bound what the removal of one file rewrites. */
 const maxPackBytes = 256 * 1024;
@@ -30,6 +31,7 @@ interface Queued extends PackMember, FileContent {
 interface PackerOwner {
   readonly copies: CopyStore;
   readonly packs: PackStore;
+  readonly cleaner: CopyCleaner;
   track(work: () => Promise<void>): Promise<void>;
   onStored(id: string): void;
 }
@@ -124,7 +126,10 @@ export class Packer {
   async #write(batch: readonly Queued[], bytes: number): Promise<void> {
     const owner = this.#owner;
     const { group, random } = this.#host;
-    const files = batch.filter(({ id }) => !group.stateMachine.files.isGone(id));
+    const catalog = group.stateMachine.files;
+    // A backup may need a deleted file after the log has dropped its entry.
+    const isRetained = owner.cleaner.isRetained(catalog.index);
+    const files = batch.filter(({ id }) => isRetained || !catalog.isGone(id));
     const isForced = files.some((file) => file.isForced);
     if (files.length < minPackMembers && !isForced) {
       for (const file of files) {
