@@ -121,7 +121,8 @@ export async function writeFile(
   const existing = await fileSystem.stat(path, { mayHang: true }).catch(ifMissing(null));
   if (existing?.isFile === false || /^\/dev\/std(in|out|err)$/.test(path))
     throw new Error("it is not a regular file");
-  const temporary = `${path}.${random.uint32()}.tmp`;
+  // A name that extends the file's own could exceed the file system's limit.
+  const temporary = path.replace(/[^/\\]*$/, `.octopii-${random.uint32()}.tmp`);
   const options = { mode: "create", permissions: 0o600, mayHang: true } as const;
   const file = await fileSystem.open(temporary, options);
   try {
