@@ -218,7 +218,7 @@ export class FileKeeper implements Feature {
         return 'a damaged pack may contain a deleted file, and stays until this node lacks no file. See "octopii files missing"';
       if (written.length === 0 && this.#comparisons === 0 && this.cleaner.isClean(knownIndex))
         return null;
-      return "a deleted file is still on the disk, because it is being read. Retry when that has finished";
+      return "a deleted file is still on the disk, because it is being read or its removal has failed. Check the log, and retry";
     };
   }
 
