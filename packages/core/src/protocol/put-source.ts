@@ -7,7 +7,7 @@ import type { UploadOptions } from "../types/files.js";
 import { maxFileBytes } from "./file-entry.js";
 
 /** A file up to this size stays in memory, and reaches the voters inside one message. */
-export const maxInlineBytes: number = 48 * 1024;
+const maxInlineBytes = 48 * 1024;
 /** An abort takes effect between two parts. */
 const partBytes = 1024 * 1024;
 /** A source that computes tiny chunks never waits, and would block the event loop. */

@@ -10,7 +10,7 @@ import { readState } from "../typed/read-state.js";
 
 /** Far shorter than a run, so that commands race with the deletes. */
 export const graceMs = 300;
-export const rowCount = 12;
+const rowCount = 12;
 export const refPrefix = "octopii-file-";
 
 interface Album {

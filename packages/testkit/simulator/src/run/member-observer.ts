@@ -58,10 +58,8 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
       // The repair may have started from another member's snapshot. Later digests check its result.
       ledger.restored(id, deps.fleet.find(id)?.node?.status().appliedIndex ?? 0);
     }
-    if (event.type === "applied") for (const entry of event.entries) service.onApplied?.(entry);
     if (service.comparesSnapshots) compareSnapshot(snapshots, deps.fleet, id, event);
-    if (event.type === "applied" && event.entries.some((entry) => ledger.isRepetition(entry)))
-      mark("commands resent");
+    if (event.type === "applied") observeEntries(deps, event.entries);
   };
   return {
     ...(tracer && { onMessage: tracer.message }),
@@ -216,4 +214,12 @@ function describeEvent(event: NodeEvent): string | null {
     default:
       return null;
   }
+}
+
+function observeEntries(
+  { ledger, service, mark }: ObserverDependencies,
+  entries: Extract<NodeEvent, { type: "applied" }>["entries"],
+): void {
+  for (const entry of entries) service.onApplied?.(entry);
+  if (entries.some((entry) => ledger.isRepetition(entry))) mark("commands resent");
 }
