@@ -9,6 +9,8 @@ export interface FileStore {
   put(name: string, source: Readable | Uint8Array): Promise<unknown>;
   open(name: string): Promise<AsyncIterable<Uint8Array>>;
   delete(name: string): Promise<unknown>;
+  /** Removes what the reads have left behind. It is not timed. */
+  endReads?(): Promise<void>;
 }
 
 /** One turn's rate, in MiB or in calls per second. A failed call adds nothing to it. */
@@ -90,12 +92,14 @@ export function createFileProbes(
       // In a round without a duration, each caller makes one call.
       const round = { inFlight: downloads, durationMs: 0 };
       const { perSecond, failures } = await runRound(round, (index) => read(source, set, index));
+      await store.endReads?.();
       return { rate: (perSecond * set.bytes) / mebibyte, failures };
     },
     putMany({ bytes, durationMs }) {
       const content = randomBytes(bytes);
       return measureCalls(durationMs, (index) => store.put(`new/${process.pid}/${index}`, content));
     },
-    readMany: ({ set, durationMs }) => measureCalls(durationMs, (index) => read(store, set, index)),
+    readMany: ({ set, durationMs }) =>
+      measureCalls(durationMs, (index) => read(store, set, index)).finally(() => store.endReads?.()),
   };
 }
