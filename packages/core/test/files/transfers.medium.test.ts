@@ -228,3 +228,18 @@ it("reads only one piece ahead of a paused reader", async () => {
   await world.runFor(500);
   expect(stream.readableLength).toBe(64 * 1024);
 });
+
+it.each([
+  [16, 300_000],
+  [1, 4_000_000],
+])("finishes %i puts of %i bytes over links of 1 Mbit/s between members", async (count, size) => {
+  const { run, world, leader } = await startFiles({ simulation: { microtasks: "portable" } });
+  const { files } = leader();
+  await run(files.put("first", medium));
+  for (const from of ["n1", "n2", "n3"])
+    for (const to of ["n1", "n2", "n3"].filter((one) => one !== from))
+      world.network.configureLink(from, to, { bytesPerSecond: 125_000, minDelayMs: 20 });
+  const content = createContent(size);
+  const puts = Promise.all(Array.from({ length: count }, (_, at) => files.put(`${at}`, content)));
+  expect(await world.runUntilSettled(puts, { withinMs: 120_000 })).toHaveLength(count);
+});

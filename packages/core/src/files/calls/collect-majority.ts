@@ -30,12 +30,15 @@ interface Copy extends HoldState {
  * The voters change only once a majority of the new ones holds every staged file. A put must thus
  * count a configuration that is no older than its `stage`, so this node must have applied that
  * entry. In a joint configuration, the incoming voters suffice.
+ * @param advances - How often each member has advanced any put of this node. Puts share the link,
+ *   so while a member advances others, this one is waiting its turn.
  * @throws {CoreError} `NO_SPACE`, or `UNAVAILABLE` if no voter makes progress for `timeoutMs`.
  */
 export async function collectMajority(
   { config, clock, scheduler, group, memberCalls, files }: FileParts,
   request: HoldRequest,
   { timeoutMs, signal, onProgress }: PutLimits,
+  advances: Map<NodeId, number>,
 ): Promise<void> {
   const copies = new Map<NodeId, Copy>();
   let isRunning = true;
@@ -44,6 +47,7 @@ export async function collectMajority(
   async function poll(member: NodeId): Promise<void> {
     for (let copy: Copy = { bytes: 0, isDurable: false }; isRunning && !copy.isDurable; wake()) {
       copies.set(member, copy);
+      const advancesBefore = advances.get(member);
       try {
         // Without the put's signal, the remaining voters still store the file after the majority.
         const state = await (member === config.id
@@ -53,7 +57,10 @@ export async function collectMajority(
         const isCatchingUp = (state.backlogBytes ?? Infinity) < (copy.backlogBytes ?? 0);
         copy = { ...state, bytes: Math.max(state.bytes, copy.bytes) };
         copies.set(member, copy);
-        if (hasAdvanced || isCatchingUp) idleMs = 0;
+        if (hasAdvanced && request.bytes === undefined)
+          advances.set(member, (advances.get(member) ?? 0) + 1);
+        const isQueued = member !== config.id && advances.get(member) !== advancesBefore;
+        if (hasAdvanced || isCatchingUp || isQueued) idleMs = 0;
         const { bytes, isDurable } = copy;
         if (hasAdvanced && isRunning) onProgress({ member, bytes, size: request.size, isDurable });
       } catch (error) {

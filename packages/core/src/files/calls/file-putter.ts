@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { orAborted, Semaphore, toAbortError } from "@octopii/common";
-import type { Random } from "@octopii/interfaces";
+import type { NodeId, Random } from "@octopii/interfaces";
 import { encodeFileEntry, orderVersion, packVersion } from "../../protocol/envelope.js";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import {
@@ -42,6 +42,7 @@ export class FilePutter {
   /** A burst waits here, outside its timeout. A small file does not wait for large ones. */
   readonly #smallTurns = new Semaphore(256);
   readonly #largeTurns = new Semaphore(64);
+  readonly #advances = new Map<NodeId, number>();
   /** When the cluster last advanced any put. */
   #progressAt = -Infinity;
   /** The error of the last put that has timed out since then. */
@@ -285,7 +286,7 @@ export class FilePutter {
         limits.onProgress(progress);
       };
       const request = { ...file, node, ...(bytes && { bytes }) };
-      await collectMajority(parts, request, { ...limits, onProgress });
+      await collectMajority(parts, request, { ...limits, onProgress }, this.#advances);
       const upload = isUpload && { uploadedAt: await this.#getUploadTime(parts, limits) };
       const publish = { type: "publish", ...file, replace, ...upload } as const;
       expectApplied(await this.commit(publish, limits, publishing), name);

@@ -10,6 +10,8 @@ const youngRounds = 2;
 /** Rounds are counted instead of time, so that a leader that was paused drops nothing. */
 const silentRounds = 30;
 const limits = { timeoutMs: roundMs };
+/** On a slow link, the response waits behind the copies that the node is sending. */
+const claimLimits = { timeoutMs: (silentRounds * roundMs) / 2 };
 
 /**
  * Makes the leader drop the staged files whose puts have ended, or whose nodes stay silent. Such a
@@ -20,7 +22,7 @@ export function dropAbandoned({ group, memberCalls }: FilesHost): Feature {
   /** The rounds since each staged file was last known to be claimed. */
   let ages = new Map<string, number>();
   async function check(node: NodeId, files: readonly FileRecord[]): Promise<void> {
-    const listClaims = async () => memberCalls.callNow(node, claimsMethod, undefined, limits);
+    const listClaims = async () => memberCalls.callNow(node, claimsMethod, undefined, claimLimits);
     const tags = await listClaims().catch(() => null);
     const drops = files.map(async ({ id }) => {
       if (tags?.includes(getTag(id))) ages.set(id, 0);
