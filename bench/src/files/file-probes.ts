@@ -100,6 +100,8 @@ export function createFileProbes(
       return measureCalls(durationMs, (index) => store.put(`new/${process.pid}/${index}`, content));
     },
     readMany: ({ set, durationMs }) =>
-      measureCalls(durationMs, (index) => read(store, set, index)).finally(() => store.endReads?.()),
+      measureCalls(durationMs, (index) => read(store, set, index)).finally(() =>
+        store.endReads?.(),
+      ),
   };
 }

@@ -30,7 +30,9 @@ async function openStore(changes: ConnectionOptions = {}): Promise<FileStore> {
     // A read leaves its consumer on the servers for minutes, where it would slow the later turns.
     async endReads() {
       const listNames = async (): Promise<string[]> =>
-        (await connection.request("$JS.API.CONSUMER.NAMES.OBJ_bench")).json<{ consumers?: string[] }>().consumers ?? [];
+        (await connection.request("$JS.API.CONSUMER.NAMES.OBJ_bench")).json<{
+          consumers?: string[];
+        }>().consumers ?? [];
       const remove = (name: string) =>
         connection.request(`$JS.API.CONSUMER.DELETE.OBJ_bench.${name}`, "", { timeout: 30_000 });
       for (let names = await listNames(); names.length > 0; names = await listNames())

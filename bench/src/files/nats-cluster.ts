@@ -30,7 +30,11 @@ export async function createNatsCluster(
       max_pending: 1024 ** 3,
       write_deadline: "60s",
       // Each read creates a consumer, of which a stream may have only 1,000 by default.
-      jetstream: { store_dir: home, sync_interval: "always", limits: { default_max_consumers: -1 } },
+      jetstream: {
+        store_dir: home,
+        sync_interval: "always",
+        limits: { default_max_consumers: -1 },
+      },
       cluster: { name: "bench", listen: routeAddresses[at], routes, tls },
     };
     writeFileSync(`${home}.conf`, JSON.stringify(config, null, 2));
