@@ -13,7 +13,9 @@ export function serveActions<Actions extends Served>(actions: Actions): void {
   process.on(
     "message",
     ({ id, name, args }: { id: number; name: keyof Actions; args: unknown[] }) =>
-      void (Reflect.apply(actions[name] as Served[string], undefined, args) as Promise<unknown>).then(
+      void (
+        Reflect.apply(actions[name] as Served[string], undefined, args) as Promise<unknown>
+      ).then(
         (result) => process.send?.({ id, result }),
         (error: Error) => process.send?.({ id, error: error.stack }),
       ),
