@@ -67,23 +67,32 @@ export class AppliedMoments {
   }
 
   /**
-   * Forgets the moments before `index`. They would count towards `maxMoments`, and thinning would
-   * then make the times of the other entries less precise.
+   * Forgets the moments before `index`, except the last. They would count towards `maxMoments`, and
+   * thinning would then make the times of the other entries less precise.
    */
   dropBefore(index: number): void {
-    const count = this.#moments.findIndex((one) => one.index >= index);
+    const count = this.#moments.findIndex((one) => one.index >= index) - 1;
     if (count > 0) this.#moments.splice(0, count);
   }
 
   /** Returns the first moment that includes `index`. */
   find(index: number): RecordedMoment | undefined {
+    return this.#moments[this.#countBefore(index)];
+  }
+
+  /** Returns the last moment that includes no entry after `index`. */
+  findWhole(index: number): RecordedMoment | undefined {
+    return this.#moments[this.#countBefore(index + 1) - 1];
+  }
+
+  #countBefore(index: number): number {
     let [low, high] = [0, this.#moments.length];
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((this.#moments[middle] as RecordedMoment).index < index) low = middle + 1;
       else high = middle;
     }
-    return this.#moments[low];
+    return low;
   }
 
   /** Returns a function that dates recorded indexes in ascending order, with few searches. */

@@ -40,7 +40,11 @@ export class NodeBackup implements RunningBackup {
   /** The newest moment that can be restored, in milliseconds since 1970; null if none is known. */
   get restorableAt(): number | null {
     const { position } = this.#node.report;
-    return position && Math.max(position.time, this.#completeAt);
+    if (position === null) return null;
+    // Several entries share the time of one sample, and the backup can end among them, as it does
+    // while it uploads a file. It then lacks writes that were acknowledged before `position.time`.
+    const wholeAt = this.#moments.findWhole(position.index)?.time ?? Infinity;
+    return Math.max(Math.min(position.time, wholeAt), this.#completeAt);
   }
 
   async flush(deadline: number): Promise<void> {

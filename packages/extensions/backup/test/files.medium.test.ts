@@ -385,6 +385,21 @@ describe("a continuous backup", () => {
     expect(files).toEqual({ ...expected, old: "OCTOPII_CORE_FILE_LOST" });
   });
 
+  it("reports no moment as restorable whose file is still being uploaded", async () => {
+    const { put, world, nodes, now, pauseUploads } = await startWithFiles();
+    // The entries that stage and publish a file usually share one sample of the time.
+    for (const name of ["a", "b", "c"]) {
+      const resume = pauseUploads();
+      await put(name, 60_000);
+      const putAt = now();
+      await world.runFor(2_000);
+      for (const node of nodes) expect(node.status().lastBackupAt).toBeLessThanOrEqual(putAt);
+      resume();
+      await world.runFor(2_030);
+      for (const node of nodes) expect(node.status().lastBackupAt).toBeGreaterThan(putAt);
+    }
+  });
+
   it("replays without the files, but restores no such result", async () => {
     const { put, world, destination, replay, run, host, getOptions } = await startWithFiles();
     await put("a");
