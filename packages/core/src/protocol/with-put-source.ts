@@ -40,6 +40,7 @@ export async function withPutSource<Result>(
   checkArgument(call, "source", source, aSource);
   const expect = (): UploadOptions => {
     validate();
+    expectNoForm(source);
     const size = findSize(source) ?? options.size;
     if (size === undefined) return options;
     expectSizeWithin(size, options.maxBytes);
@@ -61,28 +62,36 @@ export async function withPutSource<Result>(
   return withSource(call, stream, (taken) => use(new PutSource(taken, scheduler, expected)));
 }
 
+/** Reads a header of a `Request`, or of a request or a response of node:http. */
+function readHeader(source: FileSource, name: string): unknown {
+  if (isRequest(source)) return source.headers.get(name);
+  return "httpVersion" in source && "headers" in source
+    ? objectOrEmpty(source.headers)[name]
+    : undefined;
+}
+
 function findSize(source: FileSource): number | undefined {
   if (ArrayBuffer.isView(source)) return source.length;
   if (isBlob(source)) return source.size;
-  if (isRequest(source)) return readLength((name) => source.headers.get(name));
-  if (!("httpVersion" in source && "headers" in source)) return undefined;
-  return readLength((name) => objectOrEmpty(source.headers)[name]);
-}
-
-/** A middleware may have decompressed an encoded body, and kept the message's headers. */
-function readLength(getHeader: (name: string) => unknown): number | undefined {
-  if (getHeader("content-encoding") || getHeader("transfer-encoding")) return undefined;
-  const length = String(getHeader("content-length"));
+  // A middleware may have decompressed an encoded body, and kept the message's headers.
+  if (readHeader(source, "content-encoding") || readHeader(source, "transfer-encoding"))
+    return undefined;
+  const length = String(readHeader(source, "content-length"));
   return /^\d+$/.test(length) ? Number(length) : undefined;
 }
 
+/** A form's boundaries would become part of the file. A response has no method, and is no form. */
+function expectNoForm(source: FileSource): void {
+  if (typeof objectOrEmpty(source).method !== "string") return;
+  if (!/^multipart\/form-data\b/i.test(String(readHeader(source, "content-type")))) return;
+  throw new CoreError(
+    "OCTOPII_INVALID_INPUT",
+    "The request's body is a form, not a file. Pass the file's part, from request.formData() or a parser such as busboy. To store the whole form, pass request.body, or request.iterator() in node:http.",
+  );
+}
+
 function getBody(request: Request): ReadableStream<Uint8Array> | null {
-  const refuse = (message: string) => new CoreError("OCTOPII_INVALID_INPUT", message);
-  if (/^multipart\/form-data\b/i.test(request.headers.get("content-type") ?? ""))
-    throw refuse(
-      "The request's body is a form, not a file. Pass the File from request.formData(), or request.body to store the whole form.",
-    );
-  if (request.bodyUsed || request.body?.locked)
-    throw refuse("The request's body has been used. Pass the request before anything reads it.");
-  return request.body;
+  if (!request.bodyUsed && !request.body?.locked) return request.body;
+  const message = "The request's body has been used. Pass the request before anything reads it.";
+  throw new CoreError("OCTOPII_INVALID_INPUT", message);
 }

@@ -26,8 +26,8 @@ export interface PutProgress {
 /**
  * The content of a new file. Bytes must not change until the call settles. An async iterable, such
  * as a Node.js or web stream, yields bytes. The call closes it, and throws its error unchanged. A
- * `Request` stands for its body, or for an empty file if it has none, and must not be a form. A
- * string is refused, because it may be a path.
+ * `Request` stands for its body, or for an empty file if it has none. A request with a form is
+ * refused, also one of node:http. So is a string, because it may be a path.
  */
 export type FileSource = Uint8Array | AsyncIterable<Uint8Array> | Blob | Request;
 

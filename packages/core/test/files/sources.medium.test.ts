@@ -102,7 +102,12 @@ describe.each(["follower", "client"])("a source on a %s", (caller) => {
     await used.text();
     const locked = post("text");
     locked.body?.getReader();
-    for (const request of [used, locked, post(new FormData())])
+    const form = Object.assign(Readable.from([Buffer.from("--edge--")]), {
+      httpVersion: "1.1",
+      method: "POST",
+      headers: { "content-type": "multipart/form-data; boundary=edge" },
+    });
+    for (const request of [used, locked, post(new FormData()), form])
       await expect(files.put("f", request)).rejects.toMatchObject(invalid);
     for (const source of ["photo.jpg", new Response("Not found", { status: 404 }), null])
       await expect(files.put("f", source as never)).rejects.toThrow(TypeError);
