@@ -1,5 +1,6 @@
 // Each test places a command at one point of a scan and its deletes.
 import { expect, it, vi } from "vitest";
+import type { ReplicatedState } from "../../src/machines/typed/replicated-state.js";
 import { getExecutorHooks } from "../../src/types/executor-hooks.js";
 import { hourMs, notFound, startAlbum } from "./album.js";
 
@@ -88,6 +89,28 @@ it("discards a scan when another node has led since", async () => {
   await set(1, ref, node(2));
   await run(node(2).transferLeadership(1));
   await world.runFor(8_000);
+  expect(await exists(ref)).toBe(true);
+});
+
+it("deletes no upload while the leader's state may be the wrong one", async () => {
+  const cluster = await setUp(10_000);
+  const { world, node, upload, set, exists } = cluster;
+  await set(0, "opens the session");
+  const ref = await upload("a");
+  // Without a majority for either state, node 1 continues to lead.
+  cluster.crash(3);
+  // It logs the next command, but keeps its old state.
+  const replica = getExecutorHooks(cluster.machine(1)) as unknown as ReplicatedState;
+  const push = replica.pending.push.bind(replica.pending);
+  vi.spyOn(replica.pending, "push").mockImplementationOnce((entry) => {
+    push(Object.assign(entry, { root: replica.root }));
+  });
+  await set(1, ref);
+  await world.runFor(40_000);
+  expect(node(1).isLeader).toBe(true);
+  expect(node(1).status().alarms).toContainEqual(
+    expect.objectContaining({ type: "stateDiverged" }),
+  );
   expect(await exists(ref)).toBe(true);
 });
 
