@@ -17,8 +17,9 @@ import { toBody } from "./to-body.js";
 export interface FileResponseOptions {
   /**
    * The media type, such as `image/png`. A type that can run scripts, such as HTML or SVG, gets
-   * `Content-Security-Policy: sandbox`. Default, also for an invalid one:
-   * `application/octet-stream`.
+   * `Content-Security-Policy: sandbox`. A middleware that sets its own policy afterwards, as Hono's
+   * `secureHeaders` can, removes that, so pass a `fileName` there. Default, also for an invalid
+   * type: `application/octet-stream`.
    */
   readonly type?: string | null | undefined;
   /** Makes a browser save the file under this name. Default: it shows the file if it can. */
