@@ -379,7 +379,8 @@ describe("calls between members with QUIC and TCP", () => {
       await world.runFor(100);
       send();
     }
-    const expiring = client.record([-1], { timeoutMs: 20 });
+    // A small call may overtake the large ones, so only one of their size stays in the queue.
+    const expiring = client.record([-1, new Uint8Array(bytes)], { timeoutMs: 20 });
     await expect(run(expiring)).rejects.toMatchObject({ outcome: "failed" });
     await run(Promise.all(calls));
     expect(recorded).toEqual([...calls.keys()]);
