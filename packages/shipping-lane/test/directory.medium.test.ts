@@ -52,13 +52,17 @@ describe("on simulated disks", () => {
 
   it("hashes a large file once on each side", async () => {
     const { send } = await setUp();
-    const update = vi.spyOn(Object.getPrototypeOf(createHash("sha256")) as Hash, "update");
+    const prototype = Object.getPrototypeOf(createHash("sha256")) as Hash;
+    const original = prototype.update as (this: Hash, data: unknown) => Hash;
+    // The receiver frees each chunk, so its length is known only during the call.
+    let hashedBytes = 0;
+    const update = vi.spyOn(prototype, "update").mockImplementation(function (this: Hash, data) {
+      if (typeof data !== "string") hashedBytes += Buffer.byteLength(data);
+      return original.call(this, data);
+    });
     onTestFinished(() => update.mockRestore());
     await send({ filter: (path: string) => path !== "a" });
-    const hashed = update.mock.calls.filter(([data]) => typeof data !== "string");
-    expect(
-      Math.round(hashed.reduce((sum, [data]) => sum + Buffer.byteLength(data), 0) / 600_000),
-    ).toBe(2);
+    expect(Math.round(hashedBytes / 600_000)).toBe(2);
   });
 
   // The first pass over the file has three reads.
