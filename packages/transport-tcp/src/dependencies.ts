@@ -66,7 +66,10 @@ export interface TlsSocket {
   send(chunks: readonly Uint8Array[], length: number, spent?: readonly ArrayBufferLike[]): boolean;
   /** Called when the socket accepts writes again after {@link send} returned false. */
   onDrain: (() => void) | null;
-  /** Called with received bytes, never with an empty array. They are valid only during the call. */
+  /**
+   * Called with received bytes, never with an empty array. The callee may keep a chunk below 8 KiB.
+   * A larger one is valid only during the call.
+   */
   onData: ((bytes: Uint8Array) => void) | null;
   /** Sends the queued data and ends the local side. Data from the peer still goes to `onData`. */
   end(): void;

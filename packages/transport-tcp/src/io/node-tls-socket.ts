@@ -1,6 +1,7 @@
 import type { Socket } from "node:net";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
-import { formatAddress, freeBuffer, freeBytes } from "@octopii/common";
+import { markAsUntransferable } from "node:worker_threads";
+import { formatAddress, freeBuffer, freeBytes, minFreedBytes } from "@octopii/common";
 import type { RawSocket } from "@octopii/system";
 import type { TlsFailure, TlsSocket } from "../dependencies.js";
 
@@ -70,6 +71,8 @@ export class NodeTlsSocket implements TlsSocket {
       return;
     }
     tls.on("data", (bytes: Uint8Array) => {
+      // Several streams may keep views of a small record, and a transfer would empty all of them.
+      if (bytes.length < minFreedBytes) markAsUntransferable(bytes.buffer);
       this.onData?.(bytes);
       if (ownsRecords) freeBytes(bytes);
     });

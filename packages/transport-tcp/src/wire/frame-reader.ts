@@ -1,4 +1,4 @@
-import { allocateBytes, copyToOwnBuffer, freeBytes } from "@octopii/common";
+import { allocateBytes, copyToOwnBuffer, freeBytes, minFreedBytes } from "@octopii/common";
 import { type FrameReceiver, isProtocolName } from "@octopii/transport-common";
 import {
   frameHeaderBytes,
@@ -11,7 +11,8 @@ import {
 
 /**
  * Receives the frames of streams and of flow control. `dataBegins` gets the header of a data frame,
- * and `data` its payload in one or more parts, each in a buffer of its own.
+ * and `data` its payload in one or more parts. Each has a buffer of its own, or is a view of a
+ * chunk that is too small to be freed.
  */
 export type FrameHandler = Omit<
   FrameReceiver<Uint8Array>,
@@ -43,9 +44,9 @@ const fixedLengths: Readonly<Record<number, number>> = {
 };
 
 /**
- * Parses frames from a byte stream that arrives in arbitrary chunks, and keeps no chunk. It joins
- * the TLS records of a data frame, because that copy costs less than passing each record up the
- * stack, and gives the stream's reader a buffer that it may free.
+ * Parses frames from a byte stream that arrives in arbitrary chunks, and keeps no large chunk. It
+ * joins the TLS records of a data frame, because that copy costs less than passing each record up
+ * the stack, and gives the stream's reader a buffer that it may free.
  */
 export class FrameReader {
   readonly #handler: FrameHandler;
@@ -90,12 +91,7 @@ export class FrameReader {
     while (at < bytes.length && !this.#isDone) {
       if (this.#dataLeft > 0) {
         const length = Math.min(bytes.length - at, this.#dataLeft);
-        this.#data ??= allocateBytes(this.#dataLeft);
-        const part = length === bytes.length ? bytes : view(bytes, at, at + length);
-        this.#data.set(part, this.#dataFilled);
-        this.#dataFilled += length;
-        this.#dataLeft -= length;
-        if (this.#dataLeft === 0) this.flush();
+        this.#addData(view(bytes, at, at + length), bytes.length < minFreedBytes);
         at += length;
         continue;
       }
@@ -115,6 +111,21 @@ export class FrameReader {
       if (problem !== null) return problem;
     }
     return null;
+  }
+
+  /** @param mayKeep - Whether `part` stays valid, which spares a small call its copy. */
+  #addData(part: Uint8Array, mayKeep: boolean): void {
+    const { length } = part;
+    if (mayKeep && this.#data === null && length === this.#dataLeft) {
+      this.#dataLeft = 0;
+      this.#handler.data(this.#dataId, part);
+      return;
+    }
+    this.#data ??= allocateBytes(this.#dataLeft);
+    this.#data.set(part, this.#dataFilled);
+    this.#dataFilled += length;
+    this.#dataLeft -= length;
+    if (this.#dataLeft === 0) this.flush();
   }
 
   /** Buffers the part of the current frame that starts at `at`, and returns the offset after it. */
