@@ -35,4 +35,12 @@ export const internal: Options = {
   bundle: false,
   splitting: false,
   noExternal: [],
+  plugins: [
+    {
+      name: "import-built-files",
+      renderChunk: (code) => ({
+        code: code.replace(/(?<=(?:from |import[ (])"\.[^"]+)\.ts"/g, '.js"'),
+      }),
+    },
+  ],
 };

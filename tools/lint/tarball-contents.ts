@@ -77,7 +77,7 @@ export function findReachableFiles(
     const source = text(path);
     const imported = listImports(source);
     const specifiers = path.endsWith(".d.ts")
-      ? imported.map((specifier) => specifier.replace(/\.js$/, ".d.ts"))
+      ? imported.map((specifier) => specifier.replace(/\.[jt]s$/, ".d.ts"))
       : [...imported, ...(source.match(scriptUrl) ?? [])];
     for (const specifier of specifiers)
       if (specifier.startsWith(".")) reachable.add(posix.join(posix.dirname(path), specifier));
@@ -124,7 +124,7 @@ function checkImport(
   if (specifier.startsWith(".")) {
     const target = posix.join(posix.dirname(path), specifier);
     const found = path.endsWith(".d.ts")
-      ? files.has(target.replace(/\.js$/, ".d.ts"))
+      ? files.has(target.replace(/\.[jt]s$/, ".d.ts"))
       : files.has(target);
     return found ? null : `${path} imports ${specifier}, which is not in the package`;
   }

@@ -27,7 +27,7 @@ function buildNode(outDir: string): Promise<string> {
       {
         name: "built-packages",
         setup: (bundle) =>
-          bundle.onResolve({ filter: /\/src\/index\.js$/ }, ({ path, resolveDir }) => ({
+          bundle.onResolve({ filter: /\/src\/index\.[jt]s$/ }, ({ path, resolveDir }) => ({
             path: pathToFileURL(join(resolveDir, path, "../../dist/index.js")).href,
             external: true,
           })),
