@@ -3,8 +3,8 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import "./packages/internal/system/generate-thread-source.mjs";
-import { listPackages } from "./tools/shared/workspace.js";
-import { checkQuic, titleWithoutQuic } from "./tools/suite/check-quic.js";
+import { listPackages } from "./tools/shared/workspace.ts";
+import { checkQuic, titleWithoutQuic } from "./tools/suite/check-quic.ts";
 
 // The mutation tool's copies share this repository's node_modules. Without an alias, their tests
 // would load the original helpers, and through them the sources without the mutant.

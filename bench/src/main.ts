@@ -1,9 +1,9 @@
 /** Runs one benchmark. Arguments: its name, and optionally a file for the results. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { benchmarks, missedExitCode } from "./benchmarks.js";
-import type { Row } from "./row.js";
-import { describeRun, type Run } from "./run.js";
+import { benchmarks, missedExitCode } from "./benchmarks.ts";
+import type { Row } from "./row.ts";
+import { describeRun, type Run } from "./run.ts";
 
 const show = (value: number): string =>
   Math.abs(value) >= 100 ? Math.round(value).toLocaleString("en") : value.toFixed(2);

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { cpus, totalmem } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Row } from "./row.js";
+import type { Row } from "./row.ts";
 
 /** The file that `pnpm bench --record` writes. It contains no paths or host names. */
 export interface Run {

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { defineConfig, type MarkdownRenderer } from "vitepress";
-import { linkToSourcePages, writeSourcePages } from "../../tools/docs/source-pages.js";
-import { toAnchor } from "../../tools/lint/documents.js";
-import { sidebar } from "./sidebar.js";
+import { linkToSourcePages, writeSourcePages } from "../../tools/docs/source-pages.ts";
+import { toAnchor } from "../../tools/lint/documents.ts";
+import { sidebar } from "./sidebar.ts";
 
 const root = join(import.meta.dirname, "../..");
 /** Vite serves the files in this directory unchanged, and copies them into the built site. */

@@ -1,9 +1,9 @@
 /** `pnpm bench:page`: generates the tables and the chart from the committed results. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseCommandLine } from "../shared/command-line.js";
-import { repositoryRoot } from "../shared/root.js";
-import { listUnrecorded, readRuns, renderFiles } from "./render-results.js";
+import { parseCommandLine } from "../shared/command-line.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { listUnrecorded, readRuns, renderFiles } from "./render-results.ts";
 
 parseCommandLine(
   `Usage: pnpm bench:page

@@ -1,4 +1,4 @@
-import type { Row } from "../../bench/src/row.js";
+import type { Row } from "../../bench/src/row.ts";
 
 interface Series {
   readonly label: string;

@@ -1,12 +1,12 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import type { Row } from "../../bench/src/row.js";
-import type { Run } from "../../bench/src/run.js";
-import { readText } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
-import { readJson } from "../shared/workspace.js";
-import { type PageRow, pageRows, readmeRows } from "./page-rows.js";
-import { renderChart } from "./render-chart.js";
+import type { Row } from "../../bench/src/row.ts";
+import type { Run } from "../../bench/src/run.ts";
+import { readText } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { readJson } from "../shared/workspace.ts";
+import { type PageRow, pageRows, readmeRows } from "./page-rows.ts";
+import { renderChart } from "./render-chart.ts";
 
 type Runs = ReadonlyMap<string, Run>;
 

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { spawn } from "cross-spawn";
 import "../../packages/internal/system/generate-thread-source.mjs";
-import { repositoryRoot } from "../shared/root.js";
-import { createToolEnvironment } from "../shared/run.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { createToolEnvironment } from "../shared/run.ts";
 
 /**
  * Builds the JavaScript of `targets` and their dependencies, or of all packages. Prints a line to

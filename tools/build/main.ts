@@ -1,10 +1,10 @@
 /** `pnpm build`: incrementally builds JavaScript with tsup and type declarations with tsc. */
 import { join } from "node:path";
-import { parseCommandLine } from "../shared/command-line.js";
-import { repositoryRoot } from "../shared/root.js";
-import { run } from "../shared/run.js";
-import { listPackages } from "../shared/workspace.js";
-import { buildJavaScript } from "./build-javascript.js";
+import { parseCommandLine } from "../shared/command-line.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { run } from "../shared/run.ts";
+import { listPackages } from "../shared/workspace.ts";
+import { buildJavaScript } from "./build-javascript.ts";
 
 const { values } = parseCommandLine(
   `Usage: pnpm build [--js]

@@ -1,5 +1,5 @@
-import { migratedRows, type Step } from "./application.js";
-import type { Recorder } from "./history.js";
+import { migratedRows, type Step } from "./application.ts";
+import type { Recorder } from "./history.ts";
 
 type Rows<Value = number> = readonly { readonly key: number; readonly value: Value }[];
 

@@ -4,12 +4,12 @@ import {
   coordination,
   topic,
   withCron,
-} from "../../packages/extensions/coordination/src/index.js";
+} from "../../packages/extensions/coordination/src/index.ts";
 import {
   type CommandContext,
   defineStore,
   table,
-} from "../../packages/extensions/store/src/index.js";
+} from "../../packages/extensions/store/src/index.ts";
 
 /** The number of rows that each migration converts. */
 export const migratedRows = 200;

@@ -7,18 +7,18 @@ import {
   loopback,
   Member,
   stopAll,
-} from "../../bench/src/cluster/cluster.js";
-import { createIssuer, type Issuer } from "../../bench/src/cluster/create-issuer.js";
-import { writeCertificates } from "../../bench/src/cluster/octopii-cluster.js";
-import { createNetwork } from "../../bench/src/failover/network.js";
+} from "../../bench/src/cluster/cluster.ts";
+import { createIssuer, type Issuer } from "../../bench/src/cluster/create-issuer.ts";
+import { writeCertificates } from "../../bench/src/cluster/octopii-cluster.ts";
+import { createNetwork } from "../../bench/src/failover/network.ts";
 import {
   type Client,
   createClient,
   createTransport,
   type NodeStatus,
-} from "../../packages/core/src/index.js";
-import { describeError } from "./history.js";
-import type { NodeConfig } from "./node.js";
+} from "../../packages/core/src/index.ts";
+import { describeError } from "./history.ts";
+import type { NodeConfig } from "./node.ts";
 
 const cluster = "chaos";
 const size = 5;

@@ -1,6 +1,6 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkNamespaces, findProblem, isolate } from "../../bench/src/failover/network.js";
+import { checkNamespaces, findProblem, isolate } from "../../bench/src/failover/network.ts";
 
 /** Deliberate mistakes of the clients. Each must fail the run, which shows that a checker works. */
 export interface Controls {

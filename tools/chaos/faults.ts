@@ -2,10 +2,10 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { findProblem } from "../../bench/src/failover/network.js";
-import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
-import { type ChaosCluster, type ChaosNode, diskSize } from "./cluster.js";
-import { describeError } from "./history.js";
+import { findProblem } from "../../bench/src/failover/network.ts";
+import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.ts";
+import { type ChaosCluster, type ChaosNode, diskSize } from "./cluster.ts";
+import { describeError } from "./history.ts";
 
 export interface FaultContext {
   readonly cluster: ChaosCluster;

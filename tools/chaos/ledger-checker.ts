@@ -1,4 +1,4 @@
-import type { Recorder } from "./history.js";
+import type { Recorder } from "./history.ts";
 
 /** Consecutive command IDs of the ledger, with null for a gap, and the size of the whole ledger. */
 interface Page {

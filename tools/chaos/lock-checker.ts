@@ -1,5 +1,5 @@
-import type { Lock } from "../../packages/extensions/coordination/src/index.js";
-import type { Recorder } from "./history.js";
+import type { Lock } from "../../packages/extensions/coordination/src/index.ts";
+import type { Recorder } from "./history.ts";
 
 type Claim = Pick<Lock, "token" | "assertHeld">;
 

@@ -1,16 +1,16 @@
 /** One chaos run. Start it with `createChaosCommand`, which passes the options as JSON. */
 import { cpSync, lstatSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "../../packages/core/src/index.js";
-import { createRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
-import { findHealthyLeader, startCluster } from "./cluster.js";
-import type { RunOptions } from "./command.js";
-import { faults } from "./faults.js";
-import { describeError, History } from "./history.js";
-import { Nemesis, waitFor } from "./nemesis.js";
-import { StoreWorkload } from "./store-workload.js";
-import { TypedWorkload } from "./typed-workload.js";
-import { listClientOptions, type Workload } from "./workload.js";
+import { connect } from "../../packages/core/src/index.ts";
+import { createRandom } from "../../packages/testkit/testing/src/random/seeded-random.ts";
+import { findHealthyLeader, startCluster } from "./cluster.ts";
+import type { RunOptions } from "./command.ts";
+import { faults } from "./faults.ts";
+import { describeError, History } from "./history.ts";
+import { Nemesis, waitFor } from "./nemesis.ts";
+import { StoreWorkload } from "./store-workload.ts";
+import { TypedWorkload } from "./typed-workload.ts";
+import { listClientOptions, type Workload } from "./workload.ts";
 
 const { minutes, seed, isTyped, directory, isolationProblem, ...controls } = JSON.parse(
   process.argv[2] ?? "",

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
-import { type ChaosCluster, type ChaosNode, findHealthyLeader } from "./cluster.js";
-import type { Fault } from "./faults.js";
-import type { History } from "./history.js";
-import type { Workload } from "./workload.js";
+import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.ts";
+import { type ChaosCluster, type ChaosNode, findHealthyLeader } from "./cluster.ts";
+import type { Fault } from "./faults.ts";
+import type { History } from "./history.ts";
+import type { Workload } from "./workload.ts";
 
 /** Recovery takes seconds. The limit allows for an overloaded machine. */
 const maxRecoveryMs = 300_000;

@@ -1,12 +1,12 @@
 /** One node of a chaos run. The argument is the path of its configuration. */
 import { readFileSync } from "node:fs";
-import { createNode, type NodeOptions } from "../../packages/core/src/index.js";
-import { type StartOptions, startNode } from "../../packages/extensions/store/src/index.js";
-import { lmdbEngine } from "../../packages/extensions/store-lmdb/src/index.js";
-import { formatLogLine } from "../../packages/internal/common/src/index.js";
-import { createLineLogger } from "../../packages/internal/system/src/index.js";
-import { defineApplication } from "./application.js";
-import { defineTypedMachine } from "./typed-machine.js";
+import { createNode, type NodeOptions } from "../../packages/core/src/index.ts";
+import { type StartOptions, startNode } from "../../packages/extensions/store/src/index.ts";
+import { lmdbEngine } from "../../packages/extensions/store-lmdb/src/index.ts";
+import { formatLogLine } from "../../packages/internal/common/src/index.ts";
+import { createLineLogger } from "../../packages/internal/system/src/index.ts";
+import { defineApplication } from "./application.ts";
+import { defineTypedMachine } from "./typed-machine.ts";
 
 export interface NodeConfig {
   readonly options: StartOptions & Partial<NodeOptions>;

@@ -1,11 +1,11 @@
-import { checkEvents } from "../../packages/testkit/simulator/src/linearizability/check.js";
+import { checkEvents } from "../../packages/testkit/simulator/src/linearizability/check.ts";
 import {
   type RegisterInput,
   type RegisterOutput,
   registerModel,
-} from "../../packages/testkit/simulator/src/linearizability/models/register.js";
-import { createHistoryRecorder } from "../../packages/testkit/simulator/src/linearizability/recorder.js";
-import type { Recorder } from "./history.js";
+} from "../../packages/testkit/simulator/src/linearizability/models/register.ts";
+import { createHistoryRecorder } from "../../packages/testkit/simulator/src/linearizability/recorder.ts";
+import type { Recorder } from "./history.ts";
 
 /** The end of an operation, in Jepsen's terms: `fail` had no effect, and `info` may have. */
 export type Completion =

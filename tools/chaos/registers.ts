@@ -2,11 +2,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type {
   RegisterInput,
   RegisterOutput,
-} from "../../packages/testkit/simulator/src/linearizability/models/register.js";
-import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
-import { describeError, type Recorder } from "./history.js";
-import { RegisterChecker } from "./register-checker.js";
-import { hasFailed, periodMs } from "./workload.js";
+} from "../../packages/testkit/simulator/src/linearizability/models/register.ts";
+import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.ts";
+import { describeError, type Recorder } from "./history.ts";
+import { RegisterChecker } from "./register-checker.ts";
+import { hasFailed, periodMs } from "./workload.ts";
 
 export const prefix = "register/";
 

@@ -4,28 +4,28 @@ import {
   createCoordinator,
   type KeyValue,
   type KeyValueEntry,
-} from "../../packages/extensions/coordination/src/index.js";
-import { connect } from "../../packages/extensions/store/src/index.js";
+} from "../../packages/extensions/coordination/src/index.ts";
+import { connect } from "../../packages/extensions/store/src/index.ts";
 import type {
   RegisterInput,
   RegisterOutput,
-} from "../../packages/testkit/simulator/src/linearizability/models/register.js";
-import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
-import { type Application, messages } from "./application.js";
-import { ApplicationChecker } from "./application-checker.js";
-import type { ChaosCluster } from "./cluster.js";
-import { describeError, type History } from "./history.js";
-import { LockChecker } from "./lock-checker.js";
-import { waitFor } from "./nemesis.js";
-import { prefix, Registers } from "./registers.js";
-import { WatchChecker } from "./watch-checker.js";
+} from "../../packages/testkit/simulator/src/linearizability/models/register.ts";
+import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.ts";
+import { type Application, messages } from "./application.ts";
+import { ApplicationChecker } from "./application-checker.ts";
+import type { ChaosCluster } from "./cluster.ts";
+import { describeError, type History } from "./history.ts";
+import { LockChecker } from "./lock-checker.ts";
+import { waitFor } from "./nemesis.ts";
+import { prefix, Registers } from "./registers.ts";
+import { WatchChecker } from "./watch-checker.ts";
 import {
   hasFailed,
   listClientOptions,
   patientClient,
   periodMs,
   type Workload,
-} from "./workload.js";
+} from "./workload.ts";
 
 const lockTtlMs = 2_000;
 

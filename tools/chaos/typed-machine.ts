@@ -1,5 +1,5 @@
-import { defineStateMachine } from "../../packages/core/src/index.js";
-import { migratedRows } from "./application.js";
+import { defineStateMachine } from "../../packages/core/src/index.ts";
+import { migratedRows } from "./application.ts";
 
 interface State {
   registers: Map<string, string>;

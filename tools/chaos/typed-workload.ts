@@ -3,20 +3,20 @@ import {
   type Client,
   isCoreError,
   type SessionCallOptions,
-} from "../../packages/core/src/index.js";
+} from "../../packages/core/src/index.ts";
 import type {
   RegisterInput,
   RegisterOutput,
-} from "../../packages/testkit/simulator/src/linearizability/models/register.js";
-import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
-import { ApplicationChecker } from "./application-checker.js";
-import type { Controls } from "./command.js";
-import { describeError, type History } from "./history.js";
-import { LedgerChecker } from "./ledger-checker.js";
-import { waitFor } from "./nemesis.js";
-import { Registers } from "./registers.js";
-import { defineTypedMachine } from "./typed-machine.js";
-import { hasFailed, patientClient, periodMs, type Workload } from "./workload.js";
+} from "../../packages/testkit/simulator/src/linearizability/models/register.ts";
+import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.ts";
+import { ApplicationChecker } from "./application-checker.ts";
+import type { Controls } from "./command.ts";
+import { describeError, type History } from "./history.ts";
+import { LedgerChecker } from "./ledger-checker.ts";
+import { waitFor } from "./nemesis.ts";
+import { Registers } from "./registers.ts";
+import { defineTypedMachine } from "./typed-machine.ts";
+import { hasFailed, patientClient, periodMs, type Workload } from "./workload.ts";
 
 const machine = defineTypedMachine(1);
 const bindCalls = (client: Client) => machine.client(client);

@@ -1,4 +1,4 @@
-import type { Recorder } from "./history.js";
+import type { Recorder } from "./history.ts";
 
 /** A put, as a watch or a range read returns it. */
 export interface Change {

@@ -1,4 +1,4 @@
-import type { ChaosCluster } from "./cluster.js";
+import type { ChaosCluster } from "./cluster.ts";
 
 /** All clients call at the start of each period, so that calls overlap despite the low rate. */
 export const periodMs = 200;

@@ -4,10 +4,10 @@
  * the client receives the recorded responses in place of the server's.
  */
 import assert from "node:assert/strict";
-import type { Stream, Transport } from "../../packages/interfaces/src/index.js";
-import type { World } from "../../packages/testkit/testing/src/index.js";
-import { decodeText, type Format, packMessages, unpackMessages } from "./fixture.js";
-import { simulate } from "./simulation.js";
+import type { Stream, Transport } from "../../packages/interfaces/src/index.ts";
+import type { World } from "../../packages/testkit/testing/src/index.ts";
+import { decodeText, type Format, packMessages, unpackMessages } from "./fixture.ts";
+import { simulate } from "./simulation.ts";
 
 type Sender = "client" | "server";
 /** Returns the frame to deliver in place of `frame`. */

@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { listFiles, writeFiles } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
+import { listFiles, writeFiles } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
 
 /** The contents of files, by relative path. */
 export type Files = ReadonlyMap<string, Uint8Array>;

@@ -1,6 +1,6 @@
-import type { Format } from "./fixture.js";
-import { certificates } from "./formats/certificates.js";
-import { orderedSessions, rareEntries } from "./formats/cluster-version-2.js";
+import type { Format } from "./fixture.ts";
+import { certificates } from "./formats/certificates.ts";
+import { orderedSessions, rareEntries } from "./formats/cluster-version-2.ts";
 import {
   coreClient,
   coreFiles,
@@ -9,10 +9,10 @@ import {
   laneTransfer,
   rpcCalls,
   storeClient,
-} from "./formats/conversations.js";
-import { coreDirectories } from "./formats/core-directories.js";
-import { memberList } from "./formats/member-list.js";
-import { memberMessages } from "./formats/member-messages.js";
+} from "./formats/conversations.ts";
+import { coreDirectories } from "./formats/core-directories.ts";
+import { memberList } from "./formats/member-list.ts";
+import { memberMessages } from "./formats/member-messages.ts";
 import {
   defineBackedUpNode,
   defineNode,
@@ -20,21 +20,21 @@ import {
   tableWithFiles,
   typedTable,
   upgradedNode,
-} from "./formats/nodes.js";
-import { partialFile } from "./formats/partial-file.js";
-import { raftMessages } from "./formats/raft-messages.js";
-import { raftServer } from "./formats/raft-server.js";
-import { sessionLimits } from "./formats/session-limits.js";
-import { storeCatalog } from "./formats/store-catalog.js";
+} from "./formats/nodes.ts";
+import { partialFile } from "./formats/partial-file.ts";
+import { raftMessages } from "./formats/raft-messages.ts";
+import { raftServer } from "./formats/raft-server.ts";
+import { sessionLimits } from "./formats/session-limits.ts";
+import { storeCatalog } from "./formats/store-catalog.ts";
 import {
   continuousBackup,
   lmdbDirectory,
   storeBackup,
   storeDirectory,
-} from "./formats/store-directories.js";
-import { transportFrames } from "./formats/transport-frames.js";
-import { typedMachine } from "./formats/typed-machine.js";
-import { wal, walAcks, walDeletedTopics } from "./formats/wal.js";
+} from "./formats/store-directories.ts";
+import { transportFrames } from "./formats/transport-frames.ts";
+import { typedMachine } from "./formats/typed-machine.ts";
+import { wal, walAcks, walDeletedTopics } from "./formats/wal.ts";
 
 /** What a release stores, and every later one must read. Each key names a fixture's folder. */
 const storedFormats: Readonly<Record<string, Format>> = {

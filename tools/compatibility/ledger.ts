@@ -1,6 +1,6 @@
 /** The store in the fixtures. Add tables and commands if needed, but do not change any. */
-import { coordination, withCron } from "../../packages/extensions/coordination/src/index.js";
-import { defineStore, table } from "../../packages/extensions/store/src/index.js";
+import { coordination, withCron } from "../../packages/extensions/coordination/src/index.ts";
+import { defineStore, table } from "../../packages/extensions/store/src/index.ts";
 
 /** One value of each type that a row can hold. */
 export const richValue = {

@@ -1,9 +1,9 @@
 /** `pnpm fixtures:record`: records the disk and wire formats of a release. */
 import { execFileSync } from "node:child_process";
-import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { repositoryRoot } from "../shared/root.js";
-import { recordRelease } from "./fixture.js";
-import { formats } from "./formats.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { recordRelease } from "./fixture.ts";
+import { formats } from "./formats.ts";
 
 parseCommandLine(
   `Usage: pnpm fixtures:record

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
-import { decodeText, encodeText, type Format, packMessages, unpackMessages } from "./fixture.js";
+import { decodeText, encodeText, type Format, packMessages, unpackMessages } from "./fixture.ts";
 
 /** One value and its encoding. */
 export interface Sample {

@@ -3,21 +3,21 @@ import {
   createClient,
   type Node,
   type NodeOptions,
-} from "../../packages/core/src/index.js";
-import { createEmbeddedNode } from "../../packages/core/src/node/create-node.js";
-import type { EmbeddedNodeDependencies } from "../../packages/core/src/options/dependencies.js";
-import type { Transport } from "../../packages/interfaces/src/index.js";
-import { noopLogger } from "../../packages/internal/common/src/index.js";
-import { systemScheduler } from "../../packages/internal/system/src/index.js";
+} from "../../packages/core/src/index.ts";
+import { createEmbeddedNode } from "../../packages/core/src/node/create-node.ts";
+import type { EmbeddedNodeDependencies } from "../../packages/core/src/options/dependencies.ts";
+import type { Transport } from "../../packages/interfaces/src/index.ts";
+import { noopLogger } from "../../packages/internal/common/src/index.ts";
+import { systemScheduler } from "../../packages/internal/system/src/index.ts";
 import {
   createMemoryNetwork,
   createMemoryTransport,
   createSimulation,
   type SimulatedProcess,
   type World,
-} from "../../packages/testkit/testing/src/index.js";
-import { prepareWalrus } from "../../packages/walrus/src/index.js";
-import type { Files, Format } from "./fixture.js";
+} from "../../packages/testkit/testing/src/index.ts";
+import { prepareWalrus } from "../../packages/walrus/src/index.ts";
+import type { Files, Format } from "./fixture.ts";
 
 /** Runs a scenario in a world whose date is fixed, so that nothing in a fixture expires. */
 export async function simulate<T>(scenario: (world: World) => Promise<T>): Promise<T> {

@@ -16,12 +16,12 @@
  */
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
-import type { Directive } from "./data-driven.js";
-import { createMembershipReplay } from "./etcd-raft/confchange.js";
-import { createScenarioReplay } from "./etcd-raft/interaction/replay.js";
-import { replayQuorum } from "./etcd-raft/quorum.js";
-import { findTextFiles, type Replay, replayFile } from "./replay-file.js";
-import type { Report } from "./report.js";
+import type { Directive } from "./data-driven.ts";
+import { createMembershipReplay } from "./etcd-raft/confchange.ts";
+import { createScenarioReplay } from "./etcd-raft/interaction/replay.ts";
+import { replayQuorum } from "./etcd-raft/quorum.ts";
+import { findTextFiles, type Replay, replayFile } from "./replay-file.ts";
+import type { Report } from "./report.ts";
 
 interface Part {
   readonly name: string;

@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseCommandLine } from "../shared/command-line.js";
-import { createScratch, writeFiles } from "../shared/files.js";
-import { conformanceDirectory as directory } from "../suite/parts.js";
+import { parseCommandLine } from "../shared/command-line.ts";
+import { createScratch, writeFiles } from "../shared/files.ts";
+import { conformanceDirectory as directory } from "../suite/parts.ts";
 
 /** A pinned release of another project. */
 interface Upstream {

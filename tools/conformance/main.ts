@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { reportTally } from "../shared/tally.js";
-import { Report } from "./report.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
+import { reportTally } from "../shared/tally.ts";
+import { Report } from "./report.ts";
 
 /** Replays one project's test data from `dir`. */
 interface Suite {
@@ -11,9 +11,9 @@ interface Suite {
 }
 
 const suites: Readonly<Record<string, () => Promise<Suite>>> = {
-  "etcd-raft": () => import("./etcd-raft.js"),
-  octopii: () => import("./octopii.js"),
-  porcupine: () => import("./porcupine.js"),
+  "etcd-raft": () => import("./etcd-raft.ts"),
+  octopii: () => import("./octopii.ts"),
+  porcupine: () => import("./porcupine.ts"),
 };
 
 const help = `Usage: pnpm conformance SUITE [DIR] [--json FILE]

@@ -1,10 +1,10 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { basename } from "node:path";
-import { type Directive, parseDirectives } from "./data-driven.js";
-import { createOwnCommands } from "./etcd-raft/interaction/own/own-commands.js";
-import { createScenarioReplay } from "./etcd-raft/interaction/replay.js";
-import { findTextFiles, type Replay, replayFile } from "./replay-file.js";
-import type { Report } from "./report.js";
+import { type Directive, parseDirectives } from "./data-driven.ts";
+import { createOwnCommands } from "./etcd-raft/interaction/own/own-commands.ts";
+import { createScenarioReplay } from "./etcd-raft/interaction/replay.ts";
+import { findTextFiles, type Replay, replayFile } from "./replay-file.ts";
+import type { Report } from "./report.ts";
 
 /**
  * Creates the replay for one of our own scenarios. The format is that of etcd's interaction tests:

@@ -1,14 +1,14 @@
-import type { HistoryEvent } from "../../packages/testkit/simulator/src/linearizability/history.js";
+import type { HistoryEvent } from "../../packages/testkit/simulator/src/linearizability/history.ts";
 import type {
   AppendMapInput,
   AppendMapOutput,
-} from "../../packages/testkit/simulator/src/linearizability/models/append-map.js";
-import type { Scalar } from "../../packages/testkit/simulator/src/linearizability/models/cell.js";
+} from "../../packages/testkit/simulator/src/linearizability/models/append-map.ts";
+import type { Scalar } from "../../packages/testkit/simulator/src/linearizability/models/cell.ts";
 import type {
   RegisterInput,
   RegisterOutput,
-} from "../../packages/testkit/simulator/src/linearizability/models/register.js";
-import { type Edn, isKeyword, parseEdn } from "./porcupine-edn.js";
+} from "../../packages/testkit/simulator/src/linearizability/models/register.ts";
+import { type Edn, isKeyword, parseEdn } from "./porcupine-edn.ts";
 
 type RegisterEvent = HistoryEvent<RegisterInput, RegisterOutput>;
 type AppendMapEvent = HistoryEvent<AppendMapInput, AppendMapOutput>;

@@ -4,11 +4,11 @@ import { join } from "node:path";
 import {
   checkEvents,
   type LinearizabilityResult,
-} from "../../packages/testkit/simulator/src/linearizability/check.js";
-import { appendMapModel } from "../../packages/testkit/simulator/src/linearizability/models/append-map.js";
-import { registerModel } from "../../packages/testkit/simulator/src/linearizability/models/register.js";
-import { parseEtcdLog, parseKeyValueLog } from "./porcupine-histories.js";
-import type { Report } from "./report.js";
+} from "../../packages/testkit/simulator/src/linearizability/check.ts";
+import { appendMapModel } from "../../packages/testkit/simulator/src/linearizability/models/append-map.ts";
+import { registerModel } from "../../packages/testkit/simulator/src/linearizability/models/register.ts";
+import { parseEtcdLog, parseKeyValueLog } from "./porcupine-histories.ts";
+import type { Report } from "./report.ts";
 
 /** The limits are high because some upstream histories have 50 clients. */
 const limits = { maxStepsPerPartition: 100_000_000, maxCacheBytes: 1024 * 1024 * 1024 };

@@ -1,8 +1,8 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { type Directive, parseDirectives } from "./data-driven.js";
-import { lineDiff } from "./line-diff.js";
-import type { Report } from "./report.js";
+import { type Directive, parseDirectives } from "./data-driven.ts";
+import { lineDiff } from "./line-diff.ts";
+import type { Report } from "./report.ts";
 
 /** Executes a directive and returns its output. May throw for an invalid directive. */
 export type Replay = (directive: Directive) => string;

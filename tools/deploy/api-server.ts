@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
-import { findProgram } from "../shared/find-program.js";
+import { findProgram } from "../shared/find-program.ts";
 
 interface ApiResponse {
   readonly status: number | undefined;

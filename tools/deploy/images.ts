@@ -13,9 +13,9 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findProgram } from "../shared/find-program.js";
-import { repositoryRoot } from "../shared/root.js";
-import { runChecked } from "../shared/run.js";
+import { findProgram } from "../shared/find-program.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { runChecked } from "../shared/run.ts";
 
 const baseImage = "docker.io/library/node:26-bookworm-slim";
 

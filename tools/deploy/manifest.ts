@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
-import { findProgram } from "../shared/find-program.js";
-import { repositoryRoot } from "../shared/root.js";
+import { findProgram } from "../shared/find-program.ts";
+import { repositoryRoot } from "../shared/root.ts";
 
 export const deployDirectory: string = join(repositoryRoot, "deploy");
 

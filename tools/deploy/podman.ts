@@ -4,10 +4,10 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
-import { findProgram } from "../shared/find-program.js";
-import { repositoryRoot } from "../shared/root.js";
-import { runChecked } from "../shared/run.js";
-import type { ImageStore } from "./images.js";
+import { findProgram } from "../shared/find-program.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { runChecked } from "../shared/run.ts";
+import type { ImageStore } from "./images.ts";
 
 export const podmanPrograms = ["podman", "crun", "catatonit", "iptables", "ip", "docker-compose"];
 

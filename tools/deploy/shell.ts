@@ -1,8 +1,8 @@
 import { symlinkSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { repositoryRoot } from "../shared/root.js";
-import { runChecked } from "../shared/run.js";
-import type { ApiServer } from "./api-server.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { runChecked } from "../shared/run.ts";
+import type { ApiServer } from "./api-server.ts";
 
 /** Runs a script, and returns its stdout. Rejects with its output once a command fails. */
 export type Shell = (script: string) => Promise<string>;

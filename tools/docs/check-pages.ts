@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join, posix } from "node:path";
-import { checkQuic } from "../suite/check-quic.js";
-import { syntaxCheckers } from "./check-syntax.js";
-import { checkTypes } from "./check-types.js";
-import { type CodeBlock, type Problem, parseCodeBlocks } from "./code-blocks.js";
-import { writeExamples } from "./example.js";
-import { runExample } from "./run-example.js";
+import { checkQuic } from "../suite/check-quic.ts";
+import { syntaxCheckers } from "./check-syntax.ts";
+import { checkTypes } from "./check-types.ts";
+import { type CodeBlock, type Problem, parseCodeBlocks } from "./code-blocks.ts";
+import { writeExamples } from "./example.ts";
+import { runExample } from "./run-example.ts";
 
 /** The result of {@link checkPages}. */
 export interface Report {

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { parseAllDocuments } from "yaml";
-import { findProgram } from "../shared/find-program.js";
-import type { CodeBlock } from "./code-blocks.js";
+import { findProgram } from "../shared/find-program.ts";
+import type { CodeBlock } from "./code-blocks.ts";
 
 function checkWith(command: string, args: readonly string[], input: string): void {
   const { status, stderr, error } = spawnSync(command, args, { input, encoding: "utf8" });

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import ts from "typescript";
-import { repositoryRoot } from "../shared/root.js";
-import { readJson } from "../shared/workspace.js";
-import type { Problem } from "./code-blocks.js";
-import type { Example } from "./example.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { readJson } from "../shared/workspace.ts";
+import type { Problem } from "./code-blocks.ts";
+import type { Example } from "./example.ts";
 
 /** Type-checks the examples in one program, against the built declarations of the packages. */
 export function checkTypes(examples: readonly Example[]): Problem[] {

@@ -1,4 +1,4 @@
-import { readText } from "../shared/files.js";
+import { readText } from "../shared/files.ts";
 
 /** A fenced code block of a Markdown file. tools/README.md describes the conventions. */
 export interface CodeBlock {

@@ -1,6 +1,6 @@
-import { formatMarkdown } from "../lint/markdown.js";
-import { isTypeScript, listFiles, readText } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
+import { formatMarkdown } from "../lint/markdown.ts";
+import { isTypeScript, listFiles, readText } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
 
 export const errorPagePath = "docs/reference/errors.md";
 export const alarmsPath = "packages/core/src/types/events.ts";

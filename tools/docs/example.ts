@@ -1,9 +1,9 @@
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { writeFiles } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
-import type { CodeBlock } from "./code-blocks.js";
+import { writeFiles } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import type { CodeBlock } from "./code-blocks.ts";
 
 /** A TypeScript block, written to its own directory with the named blocks that precede it. */
 export interface Example {

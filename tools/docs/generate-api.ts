@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { Application, Converter, Renderer, type TypeDocOptions } from "typedoc";
 import type { PluginOptions } from "typedoc-plugin-markdown";
-import { repositoryRoot } from "../shared/root.js";
-import { listEntries, listPublicPackages } from "../shared/workspace.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { listEntries, listPublicPackages } from "../shared/workspace.ts";
 
 const specifiers = new Map(
   listPublicPackages(repositoryRoot).flatMap(({ directory, manifest }) =>

@@ -1,8 +1,8 @@
 /** `pnpm docs:errors`: writes the page of error codes and alarms. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { repositoryRoot } from "../shared/root.js";
-import { errorPagePath, parseEntries, readSources, renderErrorPage } from "./error-page.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { errorPagePath, parseEntries, readSources, renderErrorPage } from "./error-page.ts";
 
 const entries = parseEntries(readSources());
 writeFileSync(join(repositoryRoot, errorPagePath), await renderErrorPage(entries));

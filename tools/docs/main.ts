@@ -2,11 +2,11 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { isDocument, listFiles } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
-import { reportTally } from "../shared/tally.js";
-import { checkPages } from "./check-pages.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
+import { isDocument, listFiles } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { reportTally } from "../shared/tally.ts";
+import { checkPages } from "./check-pages.ts";
 
 const { values, positionals } = parseCommandLine(
   `Usage: pnpm docs:check [FILE...] [--at COMMIT] [--json FILE]

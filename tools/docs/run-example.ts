@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describeFailure, run } from "../shared/run.js";
-import { compileExample, type Example } from "./example.js";
+import { describeFailure, run } from "../shared/run.ts";
+import { compileExample, type Example } from "./example.ts";
 
 /** Runs an example in its directory. Returns why it failed, or null if it passed. */
 export async function runExample(example: Example, timeoutMs: number): Promise<string | null> {

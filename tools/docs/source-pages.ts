@@ -6,8 +6,8 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 import { createMarkdownRenderer, disposeMdItInstance, type MarkdownRenderer } from "vitepress";
-import { findLinks, inspectLinks, parseApiLink, toAnchor } from "../lint/documents.js";
-import { isDocument, listFiles } from "../shared/files.js";
+import { findLinks, inspectLinks, parseApiLink, toAnchor } from "../lint/documents.ts";
+import { isDocument, listFiles } from "../shared/files.ts";
 
 const isSitePage = (path: string) => path.startsWith("docs/") && path.endsWith(".md");
 const isImage = (path: string) => /\.(png|svg)$/.test(path);

@@ -1,9 +1,9 @@
 import { cpSync, existsSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { repositoryRoot } from "../shared/root.js";
-import { type Manifest, readJson } from "../shared/workspace.js";
-import { declineInstallScripts, type Project } from "./install-packages.js";
-import { listOwnNames, resolveThirdParty, type Selection } from "./vendor-packages.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { type Manifest, readJson } from "../shared/workspace.ts";
+import { declineInstallScripts, type Project } from "./install-packages.ts";
+import { listOwnNames, resolveThirdParty, type Selection } from "./vendor-packages.ts";
 
 const projectFiles = [".dockerignore", ".gitignore", "Dockerfile", "compose.yaml", "tsconfig.json"];
 const serviceFiles = [...projectFiles, "create-service.sh", "vitest.config.ts"];

@@ -1,8 +1,8 @@
 /** `pnpm create-app`: creates and installs a copy of an example. */
 
-import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { copyStarter, type Template, templates } from "./copy-starter.js";
-import { installPackages, reportErrors, resolveProject } from "./install-packages.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
+import { copyStarter, type Template, templates } from "./copy-starter.ts";
+import { installPackages, reportErrors, resolveProject } from "./install-packages.ts";
 
 const { values, positionals } = parseCommandLine(
   `Usage: pnpm create-app DIR [--template NAME] [--pnpm]

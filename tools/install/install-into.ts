@@ -1,7 +1,7 @@
 /** `pnpm install-into`: makes this checkout's packages usable in another project. */
 
-import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { installPackages, reportErrors, resolveProject } from "./install-packages.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
+import { installPackages, reportErrors, resolveProject } from "./install-packages.ts";
 
 const { values, positionals } = parseCommandLine(
   `Usage: pnpm install-into DIR [PACKAGE...] [--dev] [--pnpm | --yarn]

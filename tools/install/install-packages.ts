@@ -2,11 +2,11 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join, resolve, sep } from "node:path";
 import { spawnSync } from "cross-spawn";
 import { parseDocument } from "yaml";
-import { callerDirectory, repositoryRoot } from "../shared/root.js";
-import { scriptCommand } from "../shared/run.js";
-import { readJson } from "../shared/workspace.js";
-import { runYarn } from "./run-yarn.js";
-import { type Selection, selectPackages, vendorPackages } from "./vendor-packages.js";
+import { callerDirectory, repositoryRoot } from "../shared/root.ts";
+import { scriptCommand } from "../shared/run.ts";
+import { readJson } from "../shared/workspace.ts";
+import { runYarn } from "./run-yarn.ts";
+import { type Selection, selectPackages, vendorPackages } from "./vendor-packages.ts";
 
 /** A user's project, which may not exist yet. */
 export interface Project {

@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { spawnSync } from "cross-spawn";
-import { readProject } from "./vendor-packages.js";
+import { readProject } from "./vendor-packages.ts";
 
 /** Matches the optional packages that hold the native code of our dependencies. */
 const binaryName = /@(matrixai|lmdb|msgpackr-extract)\/[\w-]+-(darwin|linux|win32)-\w+/;

@@ -2,10 +2,10 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { resolve } from "node:path";
-import { benchmarks, missedExitCode } from "../../bench/src/benchmarks.js";
-import { buildJavaScript } from "../build/build-javascript.js";
-import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { repositoryRoot } from "../shared/root.js";
+import { benchmarks, missedExitCode } from "../../bench/src/benchmarks.ts";
+import { buildJavaScript } from "../build/build-javascript.ts";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
+import { repositoryRoot } from "../shared/root.ts";
 
 const timeoutMinutes = 15;
 const getTimeoutMinutes = (name: string): number =>

@@ -3,10 +3,10 @@ import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { buildJavaScript } from "../build/build-javascript.js";
-import { createChaosCommand } from "../chaos/command.js";
-import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { repositoryRoot } from "../shared/root.js";
+import { buildJavaScript } from "../build/build-javascript.ts";
+import { createChaosCommand } from "../chaos/command.ts";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
+import { repositoryRoot } from "../shared/root.ts";
 
 const { values } = parseCommandLine(
   `Usage: pnpm chaos [--typed] [--minutes M] [--seed X] [--stale-reads]

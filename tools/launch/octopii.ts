@@ -1,7 +1,7 @@
 /** `pnpm octopii`: builds the packages and runs the CLI in the caller's directory. */
-import { buildJavaScript } from "../build/build-javascript.js";
-import { callerDirectory } from "../shared/root.js";
-import { watchLaunchers } from "./launchers.js";
+import { buildJavaScript } from "../build/build-javascript.ts";
+import { callerDirectory } from "../shared/root.ts";
+import { watchLaunchers } from "./launchers.ts";
 
 await buildJavaScript("@octopii/cli");
 process.chdir(callerDirectory);

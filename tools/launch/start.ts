@@ -1,6 +1,6 @@
 /** `pnpm start`: builds the packages and runs the demonstration of examples/shop on three nodes. */
-import { buildJavaScript } from "../build/build-javascript.js";
-import { watchLaunchers } from "./launchers.js";
+import { buildJavaScript } from "../build/build-javascript.ts";
+import { watchLaunchers } from "./launchers.ts";
 
 await buildJavaScript("@octopii/cli");
 // Run in this process, so that only one process handles the terminal and its signals.

@@ -3,11 +3,11 @@ import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { CompilerState, Extractor, ExtractorConfig } from "@microsoft/api-extractor";
 import { createPatch } from "diff";
-import { parseCommandLine } from "../shared/command-line.js";
-import { listFiles, writeFiles } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
-import { listEntries, listPublicPackages } from "../shared/workspace.js";
-import { findUnnamedTypes } from "./find-unnamed-types.js";
+import { parseCommandLine } from "../shared/command-line.ts";
+import { listFiles, writeFiles } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { listEntries, listPublicPackages } from "../shared/workspace.ts";
+import { findUnnamedTypes } from "./find-unnamed-types.ts";
 
 const { values } = parseCommandLine(
   `Usage: tsx tools/lint/api-reports.ts [--update]

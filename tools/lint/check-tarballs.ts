@@ -6,12 +6,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
-import { createScratch } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
-import { describeFailure, run } from "../shared/run.js";
-import { listPublicPackages, type Manifest, type WorkspacePackage } from "../shared/workspace.js";
-import { inspectLinks } from "./documents.js";
-import { extractTarball, inspectContents } from "./tarball-contents.js";
+import { createScratch } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { describeFailure, run } from "../shared/run.ts";
+import { listPublicPackages, type Manifest, type WorkspacePackage } from "../shared/workspace.ts";
+import { inspectLinks } from "./documents.ts";
+import { extractTarball, inspectContents } from "./tarball-contents.ts";
 
 const timeoutMs = 2 * 60_000;
 

@@ -2,9 +2,9 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { cruise, type ICruiseResult } from "dependency-cruiser";
-import { isTypeScript, listFiles } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
-import { listEntries, listPackages, toSourcePath } from "../shared/workspace.js";
+import { isTypeScript, listFiles } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { listEntries, listPackages, toSourcePath } from "../shared/workspace.ts";
 
 const topFolders = ["packages", "examples", "bench", "tools"];
 

@@ -2,8 +2,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { parse } from "yaml";
-import { listEntries, listPublicPackages } from "../shared/workspace.js";
-import { listProseLines, maxLineColumns } from "./markdown.js";
+import { listEntries, listPublicPackages } from "../shared/workspace.ts";
+import { listProseLines, maxLineColumns } from "./markdown.ts";
 
 const codeSpan = /(`+)[^`].*?\1/g;
 

@@ -1,9 +1,9 @@
 /** The Markdown half of `pnpm format`: rewraps every Markdown file in place. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { isDocument, listFiles, readText } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
-import { formatMarkdown } from "./markdown.js";
+import { isDocument, listFiles, readText } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { formatMarkdown } from "./markdown.ts";
 
 for (const path of listFiles(repositoryRoot, ".", isDocument)) {
   const text = readText(path);

@@ -1,9 +1,9 @@
-import { isDocument, isTypeScript, listFiles, readText } from "../shared/files.js";
-import { repositoryRoot as root } from "../shared/root.js";
-import { listPackages } from "../shared/workspace.js";
-import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "./documents.js";
-import { inspectErrorMessages } from "./error-messages.js";
-import { inspectPackages } from "./packages.js";
+import { isDocument, isTypeScript, listFiles, readText } from "../shared/files.ts";
+import { repositoryRoot as root } from "../shared/root.ts";
+import { listPackages } from "../shared/workspace.ts";
+import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "./documents.ts";
+import { inspectErrorMessages } from "./error-messages.ts";
+import { inspectPackages } from "./packages.ts";
 
 /** Blanks the code, so that the comments can be checked like Markdown. */
 const keepComments = (text: string) => text.replace(/^(?!\s*(\/\/|\/?\*)).*$/gm, "");

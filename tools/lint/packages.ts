@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { stagingFolder } from "../release/stage-package.js";
-import { isTypeScript, listFiles } from "../shared/files.js";
-import { listPackages, readJson, type WorkspacePackage } from "../shared/workspace.js";
+import { stagingFolder } from "../release/stage-package.ts";
+import { isTypeScript, listFiles } from "../shared/files.ts";
+import { listPackages, readJson, type WorkspacePackage } from "../shared/workspace.ts";
 
 /** Checks the manifest, the license and the project references of each package. */
 export function inspectPackages(root: string): string[] {

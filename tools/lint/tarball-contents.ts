@@ -4,7 +4,7 @@ import { builtinModules } from "node:module";
 import { join, posix } from "node:path";
 import { extractSync, listSync } from "tar";
 import ts from "typescript";
-import { listEntries, type Manifest } from "../shared/workspace.js";
+import { listEntries, type Manifest } from "../shared/workspace.ts";
 
 /** The allowed paths. Sources and source maps would triple the installed size. */
 const shipped = /^(package\.json|README\.md|LICENSE|docs\/.+\.md|dist\/.+\.(js|d\.ts))$/;

@@ -1,12 +1,12 @@
 /** `pnpm mutation`: checks that the unit tests and the simulator detect deliberate bugs. */
 import { writeFileSync } from "node:fs";
 import { selectShard } from "@octopii/test-helpers/select-shard";
-import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { repositoryRoot } from "../shared/root.js";
-import { formatSeconds } from "../shared/tally.js";
-import { getPackage, type Mutant, validateMutant } from "./mutant.js";
-import { mutants } from "./mutants/index.js";
-import { type MutantResult, runMutants } from "./run-mutants.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { formatSeconds } from "../shared/tally.ts";
+import { getPackage, type Mutant, validateMutant } from "./mutant.ts";
+import { mutants } from "./mutants/index.ts";
+import { type MutantResult, runMutants } from "./run-mutants.ts";
 
 const { values, positionals } = parseCommandLine(
   `Usage: pnpm mutation [FILTER...] [OPTIONS]

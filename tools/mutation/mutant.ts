@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { listFiles } from "../shared/files.js";
-import { applyPatch, type Patch } from "./patch.js";
+import { listFiles } from "../shared/files.ts";
+import { applyPatch, type Patch } from "./patch.ts";
 
 /** A deliberate bug. It must have `tests`, a `profile`, or both. */
 export interface Mutant {

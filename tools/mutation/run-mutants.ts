@@ -1,11 +1,11 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { createScratch } from "../shared/files.js";
-import { buildSimulator } from "../sim/build-simulator.js";
-import { getTestFolder, type Mutant } from "./mutant.js";
-import { createSandbox, withMutant } from "./sandbox.js";
-import { findFailingSeed, type SeedRange } from "./simulator.js";
-import { findFailingTest, runTestControl, type TestControl } from "./unit-tests.js";
+import { createScratch } from "../shared/files.ts";
+import { buildSimulator } from "../sim/build-simulator.ts";
+import { getTestFolder, type Mutant } from "./mutant.ts";
+import { createSandbox, withMutant } from "./sandbox.ts";
+import { findFailingSeed, type SeedRange } from "./simulator.ts";
+import { findFailingTest, runTestControl, type TestControl } from "./unit-tests.ts";
 
 /** The result of running one mutant. */
 export interface MutantResult {

@@ -1,9 +1,9 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { repositoryRoot } from "../shared/root.js";
-import { listPackages } from "../shared/workspace.js";
-import type { Mutant } from "./mutant.js";
-import { applyPatch } from "./patch.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { listPackages } from "../shared/workspace.ts";
+import type { Mutant } from "./mutant.ts";
+import { applyPatch } from "./patch.ts";
 
 const generatedFolders = new Set(["node_modules", "dist", ".cache", ".turbo"]);
 

@@ -1,6 +1,6 @@
 /** Kills mutants with the cluster simulator. */
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { run } from "../shared/run.js";
+import { run } from "../shared/run.ts";
 
 /** The seeds to simulate. */
 export interface SeedRange {

@@ -1,8 +1,8 @@
 /** Kills mutants with unit tests. */
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
-import { run } from "../shared/run.js";
-import { getTestFolder, type Mutant } from "./mutant.js";
+import { run } from "../shared/run.ts";
+import { getTestFolder, type Mutant } from "./mutant.ts";
 
 /** The result of running the tests of a package's mutants without a mutant. */
 export interface TestControl {

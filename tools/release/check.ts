@@ -2,14 +2,14 @@
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { createScratch } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
-import { formatSeconds } from "../shared/tally.js";
-import { listPublicPackages } from "../shared/workspace.js";
-import { publishCopy, startRegistry } from "./registry.js";
-import { installTools, nodeVersions } from "./tools.js";
-import { usePackage, yarnFolders } from "./use-package.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
+import { createScratch } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { formatSeconds } from "../shared/tally.ts";
+import { listPublicPackages } from "../shared/workspace.ts";
+import { publishCopy, startRegistry } from "./registry.ts";
+import { installTools, nodeVersions } from "./tools.ts";
+import { usePackage, yarnFolders } from "./use-package.ts";
 
 const { values, positionals } = parseCommandLine(
   `Usage: pnpm release:check [--keep] [PACKAGE...]

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { findLinks } from "../lint/documents.js";
-import { checkRanges } from "../lint/tarball-contents.js";
-import { repositoryRoot } from "../shared/root.js";
-import { type Manifest, readJson } from "../shared/workspace.js";
+import { findLinks } from "../lint/documents.ts";
+import { checkRanges } from "../lint/tarball-contents.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { type Manifest, readJson } from "../shared/workspace.ts";
 
 /** The URL with which `pnpm release:check` publishes. It is never requested. */
 export const placeholderUrl = "https://github.com/example/release-check";

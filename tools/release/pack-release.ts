@@ -1,16 +1,16 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { repositoryRoot } from "../shared/root.js";
-import { runStep } from "../shared/run.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { runStep } from "../shared/run.ts";
 import {
   listPublicPackages,
   type Manifest,
   readJson,
   type WorkspacePackage,
-} from "../shared/workspace.js";
-import { repositoryUrlVariable } from "./repository-url.js";
-import { readGitHead, stagingFolder } from "./stage-package.js";
-import type { Tarball } from "./upload.js";
+} from "../shared/workspace.ts";
+import { repositoryUrlVariable } from "./repository-url.ts";
+import { readGitHead, stagingFolder } from "./stage-package.ts";
+import type { Tarball } from "./upload.ts";
 
 /** Rejects unless the files in `cwd` are those of the version's tag, to which the READMEs link. */
 export async function checkReleaseCommit(cwd: string): Promise<void> {

@@ -1,10 +1,10 @@
 /** The `prepack` script of each published package. It fills the folder that pnpm then packs. */
 import { rmSync } from "node:fs";
 import { relative } from "node:path";
-import { repositoryRoot } from "../shared/root.js";
-import { readJson } from "../shared/workspace.js";
-import { repositoryUrlVariable } from "./repository-url.js";
-import { stagePackage, stagingFolder } from "./stage-package.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { readJson } from "../shared/workspace.ts";
+import { repositoryUrlVariable } from "./repository-url.ts";
+import { stagePackage, stagingFolder } from "./stage-package.ts";
 
 if (process.env.npm_command === "publish") {
   console.error('This would publish without a repository. Run "pnpm release:publish URL" instead.');

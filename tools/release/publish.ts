@@ -2,12 +2,12 @@
 import { spawnSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { repositoryRoot } from "../shared/root.js";
-import { scriptCommand } from "../shared/run.js";
-import { listPackages } from "../shared/workspace.js";
-import { checkReleaseCommit, packRelease } from "./pack-release.js";
-import { parseRepositoryUrl } from "./repository-url.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { scriptCommand } from "../shared/run.ts";
+import { listPackages } from "../shared/workspace.ts";
+import { checkReleaseCommit, packRelease } from "./pack-release.ts";
+import { parseRepositoryUrl } from "./repository-url.ts";
 
 const { values, positionals } = parseCommandLine(
   `Usage: pnpm release:publish URL [--pack-only]

@@ -1,4 +1,4 @@
-import { parseCodeBlocks } from "../docs/code-blocks.js";
+import { parseCodeBlocks } from "../docs/code-blocks.ts";
 
 /** The first example of a package's README. */
 export interface Example {

@@ -4,11 +4,11 @@ import type { Server } from "node:http";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { delimiter, join } from "node:path";
-import { repositoryRoot } from "../shared/root.js";
-import { runStep } from "../shared/run.js";
-import { readJson } from "../shared/workspace.js";
-import { placeholderUrl } from "./inspect-published.js";
-import { locateTool } from "./tools.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { runStep } from "../shared/run.ts";
+import { readJson } from "../shared/workspace.ts";
+import { placeholderUrl } from "./inspect-published.ts";
+import { locateTool } from "./tools.ts";
 
 /** A Verdaccio on a loopback port. It runs until this process exits. */
 export interface Registry {

@@ -1,10 +1,10 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
-import { findReachableFiles } from "../lint/tarball-contents.js";
-import { readText } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
-import type { Manifest, WorkspacePackage } from "../shared/workspace.js";
+import { findReachableFiles } from "../lint/tarball-contents.ts";
+import { readText } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import type { Manifest, WorkspacePackage } from "../shared/workspace.ts";
 
 /** The folder of a package that pnpm packs: its `publishConfig.directory`. */
 export const stagingFolder = ".cache/package";

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { repositoryRoot } from "../shared/root.js";
-import { runStep } from "../shared/run.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { runStep } from "../shared/run.ts";
 
 const directory = join(repositoryRoot, ".cache", "release-tools");
 const platform = `${process.platform}-${process.arch}`;

@@ -8,14 +8,14 @@ import {
   writeFileSync,
 } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { excludeMissingBinaries } from "../install/run-yarn.js";
-import { findProgram } from "../shared/find-program.js";
-import { repositoryRoot } from "../shared/root.js";
-import { runStep } from "../shared/run.js";
-import { listEntries, readJson, type WorkspacePackage } from "../shared/workspace.js";
-import { inspectPublished } from "./inspect-published.js";
-import { type Example, readExample } from "./read-example.js";
-import { locateTool, type NodeVersion, nodeVersions } from "./tools.js";
+import { excludeMissingBinaries } from "../install/run-yarn.ts";
+import { findProgram } from "../shared/find-program.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { runStep } from "../shared/run.ts";
+import { listEntries, readJson, type WorkspacePackage } from "../shared/workspace.ts";
+import { inspectPublished } from "./inspect-published.ts";
+import { type Example, readExample } from "./read-example.ts";
+import { locateTool, type NodeVersion, nodeVersions } from "./tools.ts";
 
 /** What npm installs for one package, including its dependencies. */
 export interface InstalledSize {

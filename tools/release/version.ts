@@ -1,12 +1,12 @@
 /** `pnpm release:version`: turns the changesets into a version and changelogs. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseCommandLine } from "../shared/command-line.js";
-import { isDocument, listFiles, readText } from "../shared/files.js";
-import { repositoryRoot } from "../shared/root.js";
-import { runStep, scriptCommand } from "../shared/run.js";
-import { type Manifest, readJson } from "../shared/workspace.js";
-import { removeUnpublishedNote } from "./remove-unpublished-note.js";
+import { parseCommandLine } from "../shared/command-line.ts";
+import { isDocument, listFiles, readText } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { runStep, scriptCommand } from "../shared/run.ts";
+import { type Manifest, readJson } from "../shared/workspace.ts";
+import { removeUnpublishedNote } from "./remove-unpublished-note.ts";
 
 parseCommandLine(
   `Usage: pnpm release:version

@@ -9,7 +9,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative, resolve, sep } from "node:path";
-import { repositoryRoot } from "./root.js";
+import { repositoryRoot } from "./root.ts";
 
 const ignoredFolders = new Set([
   "node_modules",

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { repositoryRoot } from "./root.js";
+import { repositoryRoot } from "./root.ts";
 
 /** Returns the path of a program on PATH or among those of `.ci/install-tools`, or null. */
 export function findProgram(name: string): string | null {

@@ -1,5 +1,5 @@
 import { tmpdir } from "node:os";
-import { run } from "./run.js";
+import { run } from "./run.ts";
 
 /** Restores the CA certificates that the npm registry may need. Tests run without them. */
 export const registryEnv: NodeJS.ProcessEnv = {

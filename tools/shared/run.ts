@@ -1,7 +1,7 @@
 import { type ChildProcess, execFileSync, type StdioOptions } from "node:child_process";
 import { delimiter, join } from "node:path";
 import { spawn } from "cross-spawn";
-import { repositoryRoot } from "./root.js";
+import { repositoryRoot } from "./root.ts";
 
 /** The result of a command. `code` is null if the command was killed or could not start. */
 export interface RunResult {

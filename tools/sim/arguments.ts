@@ -2,11 +2,11 @@ import { accessSync, closeSync, constants, existsSync, openSync, rmSync, statSyn
 import { availableParallelism } from "node:os";
 import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import type { ClusterPlan } from "../../packages/testkit/simulator/src/plan/plan.js";
-import { chooseProfile } from "./choose-profile.js";
-import { deriveFirstSeed, getCommit } from "./commit.js";
-import { hasHistory, mixes, profiles } from "./profiles.js";
-import { createPlan } from "./run-cluster.js";
+import type { ClusterPlan } from "../../packages/testkit/simulator/src/plan/plan.ts";
+import { chooseProfile } from "./choose-profile.ts";
+import { deriveFirstSeed, getCommit } from "./commit.ts";
+import { hasHistory, mixes, profiles } from "./profiles.ts";
+import { createPlan } from "./run-cluster.ts";
 
 /** The text that `--help` prints. */
 export const help: string = `Runs whole clusters in one process, injects faults chosen by a seed, and checks

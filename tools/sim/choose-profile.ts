@@ -1,4 +1,4 @@
-import { getProfile, mixes, profiles } from "./profiles.js";
+import { getProfile, mixes, profiles } from "./profiles.ts";
 
 const rotation = Object.values(profiles).filter(
   ({ service, isAsync, hasFiles }) =>

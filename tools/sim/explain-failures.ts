@@ -1,20 +1,20 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterPlan } from "../../packages/testkit/simulator/src/plan/plan.js";
+import type { ClusterPlan } from "../../packages/testkit/simulator/src/plan/plan.ts";
 import {
   type Attempt,
   differences,
   shrink,
-} from "../../packages/testkit/simulator/src/plan/shrink.js";
-import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.js";
-import { describeSize } from "../../packages/testkit/simulator/src/run/options.js";
-import type { Arguments } from "./arguments.js";
-import { chooseProfile } from "./choose-profile.js";
-import { getCommit } from "./commit.js";
-import { hasHistory } from "./profiles.js";
-import { createPlan } from "./run-cluster.js";
-import { SeedThread } from "./seed-thread.js";
-import type { SeedFailure } from "./summary.js";
+} from "../../packages/testkit/simulator/src/plan/shrink.ts";
+import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.ts";
+import { describeSize } from "../../packages/testkit/simulator/src/run/options.ts";
+import type { Arguments } from "./arguments.ts";
+import { chooseProfile } from "./choose-profile.ts";
+import { getCommit } from "./commit.ts";
+import { hasHistory } from "./profiles.ts";
+import { createPlan } from "./run-cluster.ts";
+import { SeedThread } from "./seed-thread.ts";
+import type { SeedFailure } from "./summary.ts";
 
 /** Only the first failures are shrunk. */
 const maxShrunk = 3;

@@ -3,13 +3,13 @@ import {
   dataLossFaults,
   faultKinds,
   nonMembershipChanges,
-} from "../../packages/testkit/simulator/src/plan/kinds.js";
+} from "../../packages/testkit/simulator/src/plan/kinds.ts";
 import {
   deployProfile,
   type Profile,
   swarmProfile,
-} from "../../packages/testkit/simulator/src/plan/profile.js";
-import { createRandom } from "../../packages/testkit/testing/src/index.js";
+} from "../../packages/testkit/simulator/src/plan/profile.ts";
+import { createRandom } from "../../packages/testkit/testing/src/index.ts";
 
 const partitions = ["halves", "isolate", "dropInbound", "dropOutbound", "bridge", "clog"] as const;
 

@@ -1,4 +1,4 @@
-import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.js";
+import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.ts";
 
 /**
  * Executes a run with stack capture disabled, because faults cause hundreds of expected errors. If

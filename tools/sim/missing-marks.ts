@@ -1,5 +1,5 @@
-import type { NodeEvent } from "../../packages/core/src/index.js";
-import { changeKinds, faultKinds } from "../../packages/testkit/simulator/src/plan/kinds.js";
+import type { NodeEvent } from "../../packages/core/src/index.ts";
+import { changeKinds, faultKinds } from "../../packages/testkit/simulator/src/plan/kinds.ts";
 
 type EventOfType<Type> = Extract<NodeEvent, { readonly type: Type }>;
 

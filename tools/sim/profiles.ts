@@ -9,19 +9,19 @@ import {
   serverFaults,
   storeFaults,
   targetedFaults,
-} from "../../packages/testkit/simulator/src/plan/kinds.js";
+} from "../../packages/testkit/simulator/src/plan/kinds.ts";
 import {
   noBackgroundFaults,
   type PlanTuning,
-} from "../../packages/testkit/simulator/src/plan/plan.js";
+} from "../../packages/testkit/simulator/src/plan/plan.ts";
 import {
   deployProfile,
   type Profile,
   storeProfile,
   swarmProfile,
-} from "../../packages/testkit/simulator/src/plan/profile.js";
-import { createRandom } from "../../packages/testkit/testing/src/index.js";
-import { drawFileFaults, drawUploadFaults, fileProfile } from "./file-profile.js";
+} from "../../packages/testkit/simulator/src/plan/profile.ts";
+import { createRandom } from "../../packages/testkit/testing/src/index.ts";
+import { drawFileFaults, drawUploadFaults, fileProfile } from "./file-profile.ts";
 
 /** A profile that `--profile` can select, with the service that it runs. */
 interface ServiceProfile extends Profile {

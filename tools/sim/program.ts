@@ -1,13 +1,13 @@
 import { writeFileSync } from "node:fs";
 import { isMainThread, parentPort } from "node:worker_threads";
-import { enableProgressChecks } from "../../packages/raft/test/core/check-progress.js";
-import { type Arguments, help, readArguments, standardOutput } from "./arguments.js";
-import { chooseProfile } from "./choose-profile.js";
-import { explainFailures } from "./explain-failures.js";
-import { runWithLazyStacks } from "./lazy-stacks.js";
-import { runMany } from "./run-many.js";
-import type { SingleRun } from "./run-one.js";
-import { runOne } from "./run-one.js";
+import { enableProgressChecks } from "../../packages/raft/test/core/check-progress.ts";
+import { type Arguments, help, readArguments, standardOutput } from "./arguments.ts";
+import { chooseProfile } from "./choose-profile.ts";
+import { explainFailures } from "./explain-failures.ts";
+import { runWithLazyStacks } from "./lazy-stacks.ts";
+import { runMany } from "./run-many.ts";
+import type { SingleRun } from "./run-one.ts";
+import { runOne } from "./run-one.ts";
 
 enableProgressChecks();
 

@@ -1,31 +1,31 @@
-import { drawPlan } from "../../packages/testkit/simulator/src/plan/draw.js";
-import type { ClusterPlan } from "../../packages/testkit/simulator/src/plan/plan.js";
-import { runService } from "../../packages/testkit/simulator/src/run/cluster-run.js";
+import { drawPlan } from "../../packages/testkit/simulator/src/plan/draw.ts";
+import type { ClusterPlan } from "../../packages/testkit/simulator/src/plan/plan.ts";
+import { runService } from "../../packages/testkit/simulator/src/run/cluster-run.ts";
 import type {
   ClusterRunOptions,
   ClusterRunResult,
-} from "../../packages/testkit/simulator/src/run/options.js";
-import type { SimulatedService } from "../../packages/testkit/simulator/src/service/service.js";
-import { createRandom, type SeededRandom } from "../../packages/testkit/testing/src/index.js";
-import { runDirectories } from "./directories/run-directories.js";
-import { getProfile } from "./profiles.js";
-import { createAsyncMachine } from "./workloads/async-machine.js";
-import { bankService } from "./workloads/bank-service.js";
-import { crashService } from "./workloads/crash-service.js";
-import { deployService } from "./workloads/deploys/deploy-service.js";
-import { jobService } from "./workloads/job-service.js";
-import { keyValueService } from "./workloads/key-value-service.js";
-import { lockService } from "./workloads/lock-service.js";
-import { orderService } from "./workloads/order/order-service.js";
-import { overloadService } from "./workloads/overload-service.js";
-import { standaloneServerHost } from "./workloads/standalone-server.js";
-import { tableService } from "./workloads/table-service.js";
-import { typedMapService } from "./workloads/typed/typed-map-service.js";
-import { typedService } from "./workloads/typed/typed-service.js";
-import { uploadService } from "./workloads/uploads/upload-service.js";
-import { withBackup } from "./workloads/with-backup.js";
-import { withFiles } from "./workloads/with-files.js";
-import { withUpgrade } from "./workloads/with-upgrade.js";
+} from "../../packages/testkit/simulator/src/run/options.ts";
+import type { SimulatedService } from "../../packages/testkit/simulator/src/service/service.ts";
+import { createRandom, type SeededRandom } from "../../packages/testkit/testing/src/index.ts";
+import { runDirectories } from "./directories/run-directories.ts";
+import { getProfile } from "./profiles.ts";
+import { createAsyncMachine } from "./workloads/async-machine.ts";
+import { bankService } from "./workloads/bank-service.ts";
+import { crashService } from "./workloads/crash-service.ts";
+import { deployService } from "./workloads/deploys/deploy-service.ts";
+import { jobService } from "./workloads/job-service.ts";
+import { keyValueService } from "./workloads/key-value-service.ts";
+import { lockService } from "./workloads/lock-service.ts";
+import { orderService } from "./workloads/order/order-service.ts";
+import { overloadService } from "./workloads/overload-service.ts";
+import { standaloneServerHost } from "./workloads/standalone-server.ts";
+import { tableService } from "./workloads/table-service.ts";
+import { typedMapService } from "./workloads/typed/typed-map-service.ts";
+import { typedService } from "./workloads/typed/typed-service.ts";
+import { uploadService } from "./workloads/uploads/upload-service.ts";
+import { withBackup } from "./workloads/with-backup.ts";
+import { withFiles } from "./workloads/with-files.ts";
+import { withUpgrade } from "./workloads/with-upgrade.ts";
 
 /** One seed in this many has a backup, which makes a run longer. */
 const backupPeriod = 6;

@@ -2,11 +2,11 @@ import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { type Arguments, standardOutput } from "./arguments.js";
-import { chooseProfile } from "./choose-profile.js";
-import { explainFailures } from "./explain-failures.js";
-import { SeedThread } from "./seed-thread.js";
-import { type SimulationSummary, SummaryBuilder, summaryLine } from "./summary.js";
+import { type Arguments, standardOutput } from "./arguments.ts";
+import { chooseProfile } from "./choose-profile.ts";
+import { explainFailures } from "./explain-failures.ts";
+import { SeedThread } from "./seed-thread.ts";
+import { type SimulationSummary, SummaryBuilder, summaryLine } from "./summary.ts";
 
 /** Minimum interval between progress lines. */
 const progressMs = 2_000;

@@ -3,15 +3,15 @@ import type {
   HistoryEvent,
   StoreInput,
   StoreOutput,
-} from "../../packages/testkit/simulator/src/linearizability/index.js";
+} from "../../packages/testkit/simulator/src/linearizability/index.ts";
 import type {
   ClusterRunOptions,
   ClusterRunResult,
-} from "../../packages/testkit/simulator/src/run/options.js";
-import { renderPage } from "../../packages/testkit/simulator/src/viewer/page.js";
-import type { TraceRecord } from "../../packages/testkit/testing/src/index.js";
-import type { Arguments } from "./arguments.js";
-import { runCluster } from "./run-cluster.js";
+} from "../../packages/testkit/simulator/src/run/options.ts";
+import { renderPage } from "../../packages/testkit/simulator/src/viewer/page.ts";
+import type { TraceRecord } from "../../packages/testkit/testing/src/index.ts";
+import type { Arguments } from "./arguments.ts";
+import { runCluster } from "./run-cluster.ts";
 
 /** One run and its optional output files. */
 export type SingleRun = { readonly seed: number } & Pick<Arguments, "profile"> &

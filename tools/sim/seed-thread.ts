@@ -1,8 +1,8 @@
 import { setFlagsFromString } from "node:v8";
 import { Worker } from "node:worker_threads";
-import { getStack } from "../../packages/testkit/simulator/src/oracles/violation.js";
-import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.js";
-import type { SingleRun } from "./run-one.js";
+import { getStack } from "../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.ts";
+import type { SingleRun } from "./run-one.ts";
 
 /**
  * A run's allocations become garbage when it ends, so a large young generation avoids most tracing.

@@ -1,5 +1,5 @@
-import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.js";
-import { type MarkCounts, missingMarks } from "./missing-marks.js";
+import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.ts";
+import { type MarkCounts, missingMarks } from "./missing-marks.ts";
 
 /** A failed seed. `oracle` is the name of the failed check. */
 export interface SeedFailure {

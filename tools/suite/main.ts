@@ -1,8 +1,8 @@
-import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
-import { createScratch } from "../shared/files.js";
-import { formatSeconds, formatTally, reportTally } from "../shared/tally.js";
-import { tiers } from "./parts.js";
-import { runPart } from "./run-part.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
+import { createScratch } from "../shared/files.ts";
+import { formatSeconds, formatTally, reportTally } from "../shared/tally.ts";
+import { tiers } from "./parts.ts";
+import { runPart } from "./run-part.ts";
 
 const directory = createScratch("test");
 // The scripts in package.json pass the tier first. The help text below depends on it.

@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
-import { repositoryRoot } from "../shared/root.js";
-import { readJson } from "../shared/workspace.js";
-import type { Part } from "./run-part.js";
+import { repositoryRoot } from "../shared/root.ts";
+import { readJson } from "../shared/workspace.ts";
+import type { Part } from "./run-part.ts";
 
 /** The directory that holds the etcd and Porcupine test data. */
 export const conformanceDirectory = resolve(

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
-import { describeFailure, run } from "../shared/run.js";
-import type { Tally } from "../shared/tally.js";
-import { readJson } from "../shared/workspace.js";
+import { describeFailure, run } from "../shared/run.ts";
+import type { Tally } from "../shared/tally.ts";
+import { readJson } from "../shared/workspace.ts";
 
 /** One command of `pnpm test` or `pnpm test:full`. */
 export interface Part {

@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import type { Reporter, SerializedError, TestCase, TestModule, Vitest } from "vitest/node";
-import { titleWithoutQuic } from "./check-quic.js";
-import type { Counts } from "./run-part.js";
+import { titleWithoutQuic } from "./check-quic.ts";
+import type { Counts } from "./run-part.ts";
 
 /**
  * A Vitest reporter that writes a tally. Vitest's JSON reporter omits errors thrown outside a test,

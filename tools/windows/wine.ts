@@ -5,12 +5,12 @@ import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { open, readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { parse } from "yaml";
-import { readText } from "../shared/files.js";
-import { findProgram } from "../shared/find-program.js";
-import { registryEnv } from "../shared/registry.js";
-import { repositoryRoot } from "../shared/root.js";
-import { run, runStep } from "../shared/run.js";
-import { listPackages } from "../shared/workspace.js";
+import { readText } from "../shared/files.ts";
+import { findProgram } from "../shared/find-program.ts";
+import { registryEnv } from "../shared/registry.ts";
+import { repositoryRoot } from "../shared/root.ts";
+import { run, runStep } from "../shared/run.ts";
+import { listPackages } from "../shared/workspace.ts";
 
 const nodeVersion = "26.15.0";
 const timeoutMs = 900_000;

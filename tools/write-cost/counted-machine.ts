@@ -1,4 +1,4 @@
-import type * as Core from "../../packages/core/src/index.js";
+import type * as Core from "../../packages/core/src/index.ts";
 
 type State = { rows: Map<string, { text: string }> };
 type Commands = { put(state: State, input: { key: string; text: string }): void };

@@ -6,8 +6,8 @@
  * option `isTyped`, it runs a typed machine instead of a store, and "put KEY" makes it call that
  * itself.
  */
-import type { Clock, Scheduler } from "../../packages/interfaces/src/index.js";
-import { defineCountedMachine } from "./counted-machine.js";
+import type { Clock, Scheduler } from "../../packages/interfaces/src/index.ts";
+import { defineCountedMachine } from "./counted-machine.ts";
 import {
   countCalls,
   countedPackages,
@@ -15,7 +15,7 @@ import {
   type Sample,
   startCounting,
   takeAllocatedBytes,
-} from "./counters.js";
+} from "./counters.ts";
 
 export interface Report {
   readonly isLeader: boolean;
@@ -31,7 +31,7 @@ const {
   memoryEngine,
   startNode,
   table,
-}: typeof import("../../packages/extensions/store/src/index.js") = await import(built);
+}: typeof import("../../packages/extensions/store/src/index.ts") = await import(built);
 
 const definition = defineStore({
   name: "counted",
@@ -85,7 +85,7 @@ async function startStore(): Promise<CountedNode> {
 }
 
 async function startTyped(): Promise<CountedNode> {
-  const core: typeof import("../../packages/core/src/index.js") = await import(
+  const core: typeof import("../../packages/core/src/index.ts") = await import(
     new URL("../../packages/core/dist/index.js", import.meta.url).href
   );
   const machine = defineCountedMachine(core);

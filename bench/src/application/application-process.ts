@@ -4,10 +4,10 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { serveProbes } from "../cluster/serve-probes.js";
-import { block } from "../load/load-store.js";
-import { time } from "../load/timing.js";
-import { type Database, openDatabase, type System } from "./open-database.js";
+import { serveProbes } from "../cluster/serve-probes.ts";
+import { block } from "../load/load-store.ts";
+import { time } from "../load/timing.ts";
+import { type Database, openDatabase, type System } from "./open-database.ts";
 
 interface ApplicationRound {
   readonly durationMs: number;

@@ -1,16 +1,16 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { type Cluster, type Member, readCpuMs, stopAll } from "../cluster/cluster.js";
-import { findTitle } from "../cluster/contenders.js";
-import { type Etcd, findEtcd, startEtcdCluster } from "../cluster/etcd-cluster.js";
-import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
-import { createProbedProcess, type ProbedMember } from "../cluster/probed-member.js";
-import { isContending, readSettings } from "../cluster/settings.js";
-import { takeTurns } from "../cluster/take-turns.js";
-import { createRow, median, type Row } from "../row.js";
-import { withDirectory } from "../store/cluster.js";
-import type { ApplicationProbes } from "./application-process.js";
-import type { System } from "./open-database.js";
+import { type Cluster, type Member, readCpuMs, stopAll } from "../cluster/cluster.ts";
+import { findTitle } from "../cluster/contenders.ts";
+import { type Etcd, findEtcd, startEtcdCluster } from "../cluster/etcd-cluster.ts";
+import { startOctopiiCluster } from "../cluster/octopii-cluster.ts";
+import { createProbedProcess, type ProbedMember } from "../cluster/probed-member.ts";
+import { isContending, readSettings } from "../cluster/settings.ts";
+import { takeTurns } from "../cluster/take-turns.ts";
+import { createRow, median, type Row } from "../row.ts";
+import { withDirectory } from "../store/cluster.ts";
+import type { ApplicationProbes } from "./application-process.ts";
+import type { System } from "./open-database.ts";
 
 type Application = ProbedMember<ApplicationProbes>;
 type Figures = Record<"write" | "read" | "cpu", number>;

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { connect, type StartOptions, type Store, startNode } from "@octopii/store";
-import { loadStore } from "../load/load-store.js";
+import { loadStore } from "../load/load-store.ts";
 
 export type System = "embedded" | "worker" | "etcd";
 

@@ -2,9 +2,9 @@
  * A node or a client that makes calls. Arguments: the options of `createNode` or `connect`, the
  * port of its probes, the kind of machine, and the checkout whose build it runs.
  */
-import { importCore } from "../cluster/checkouts.js";
-import { type Round, runRound } from "../cluster/load.js";
-import { serveProbes } from "../cluster/serve-probes.js";
+import { importCore } from "../cluster/checkouts.ts";
+import { type Round, runRound } from "../cluster/load.ts";
+import { serveProbes } from "../cluster/serve-probes.ts";
 import {
   createHandWrittenMachine,
   createTypedMachine,
@@ -12,7 +12,7 @@ import {
   rowCount,
   type Work,
   type WorkName,
-} from "./machines.js";
+} from "./machines.ts";
 
 const [json = "", port, kind, checkout = ""] = process.argv.slice(2);
 const core = await importCore(checkout);

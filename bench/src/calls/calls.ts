@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { baseline, checkout } from "../cluster/checkouts.js";
-import { readCpuMs, stopAll } from "../cluster/cluster.js";
-import { isSelected, readSettings } from "../cluster/settings.js";
-import { takeTurns } from "../cluster/take-turns.js";
-import { getTitle } from "../libraries/systems.js";
-import { createRow, expectNone, median, type Row } from "../row.js";
-import { withDirectory } from "../store/cluster.js";
-import { type Contender, createHashicorp, createOctopii, type Load } from "./contenders.js";
-import { rowCount } from "./machines.js";
+import { baseline, checkout } from "../cluster/checkouts.ts";
+import { readCpuMs, stopAll } from "../cluster/cluster.ts";
+import { isSelected, readSettings } from "../cluster/settings.ts";
+import { takeTurns } from "../cluster/take-turns.ts";
+import { getTitle } from "../libraries/systems.ts";
+import { createRow, expectNone, median, type Row } from "../row.ts";
+import { withDirectory } from "../store/cluster.ts";
+import { type Contender, createHashicorp, createOctopii, type Load } from "./contenders.ts";
+import { rowCount } from "./machines.ts";
 
 const settings = readSettings({ rounds: 15, roundMs: 300 });
 

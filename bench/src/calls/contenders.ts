@@ -1,11 +1,11 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import type { Member } from "../cluster/cluster.js";
-import type { RoundResult } from "../cluster/load.js";
-import { createProbedCluster, findLeader } from "../cluster/probed-member.js";
-import { createMembers, createPeerClient, getTitle } from "../libraries/systems.js";
-import type { CallsProbes } from "./calls-process.js";
-import { rowCount, type WorkName } from "./machines.js";
+import type { Member } from "../cluster/cluster.ts";
+import type { RoundResult } from "../cluster/load.ts";
+import { createProbedCluster, findLeader } from "../cluster/probed-member.ts";
+import { createMembers, createPeerClient, getTitle } from "../libraries/systems.ts";
+import type { CallsProbes } from "./calls-process.ts";
+import { rowCount, type WorkName } from "./machines.ts";
 
 export interface Load {
   readonly machine: "typed" | "hand-written";

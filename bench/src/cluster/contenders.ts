@@ -1,13 +1,13 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { withDirectory } from "../store/cluster.js";
-import type { Cluster, Member } from "./cluster.js";
-import { findPostgresProgram, findVersion } from "./databases/programs.js";
-import { type Etcd, findEtcd, startEtcdCluster } from "./etcd-cluster.js";
-import { startLineProcess } from "./line-process.js";
-import type { Round, RoundResult } from "./load.js";
-import { startOctopiiCluster } from "./octopii-cluster.js";
-import { getScriptCommand } from "./probed-member.js";
+import { withDirectory } from "../store/cluster.ts";
+import type { Cluster, Member } from "./cluster.ts";
+import { findPostgresProgram, findVersion } from "./databases/programs.ts";
+import { type Etcd, findEtcd, startEtcdCluster } from "./etcd-cluster.ts";
+import { startLineProcess } from "./line-process.ts";
+import type { Round, RoundResult } from "./load.ts";
+import { startOctopiiCluster } from "./octopii-cluster.ts";
+import { getScriptCommand } from "./probed-member.ts";
 
 /**
  * `node` is `octopii node`, and `embedded` calls `startNode()`, both with default options. `tcp` is

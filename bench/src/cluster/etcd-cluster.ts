@@ -1,7 +1,7 @@
 import { execFile, execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { buildGoProgram } from "../peers/go-peer.js";
+import { buildGoProgram } from "../peers/go-peer.ts";
 import {
   type Cluster,
   type ClusterOptions,
@@ -10,8 +10,8 @@ import {
   Member,
   stopAll,
   waitForLeader,
-} from "./cluster.js";
-import { writeSelfSignedCertificate } from "./self-signed-certificate.js";
+} from "./cluster.ts";
+import { writeSelfSignedCertificate } from "./self-signed-certificate.ts";
 
 /** The programs that {@link findEtcd} built. */
 export interface Etcd {

@@ -4,7 +4,7 @@ import { identifyForCluster } from "@octopii/certificates";
 import { createClient, type NodeStatus } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { createTcpTransport } from "@octopii/transport-tcp";
-import { type ClusterPlan, type PlannedNode, planCluster } from "../store/cluster.js";
+import { type ClusterPlan, type PlannedNode, planCluster } from "../store/cluster.ts";
 import {
   type Cluster,
   type ClusterOptions,
@@ -13,14 +13,14 @@ import {
   type Member,
   stopAll,
   waitForLeader,
-} from "./cluster.js";
+} from "./cluster.ts";
 import {
   getProfileFlags,
   getProfileName,
   getScriptCommand,
   ProbedMember,
-} from "./probed-member.js";
-import type { Probes } from "./serve-probes.js";
+} from "./probed-member.ts";
+import type { Probes } from "./serve-probes.ts";
 
 interface OctopiiOptions extends ClusterOptions {
   /** Default: none, so the nodes have `auto`. */

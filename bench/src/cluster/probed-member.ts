@@ -1,10 +1,10 @@
 import { basename, dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { waitFor } from "../load/timing.js";
-import { planCluster } from "../store/cluster.js";
-import { findFreePort, loopback, Member, readCpuMs, waitForLeader } from "./cluster.js";
+import { waitFor } from "../load/timing.ts";
+import { planCluster } from "../store/cluster.ts";
+import { findFreePort, loopback, Member, readCpuMs, waitForLeader } from "./cluster.ts";
 
-import type { Probes } from "./serve-probes.js";
+import type { Probes } from "./serve-probes.ts";
 
 /** A member whose process serves probes at its `address`. */
 export class ProbedMember<Served extends Probes> extends Member {

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { createRow, median, type Row } from "../row.js";
-import { readCpuMs, readMemoryMiB } from "./cluster.js";
-import { type Contender, findTitle, withContenders } from "./contenders.js";
-import { createSmallPuts } from "./load.js";
-import { isContending, readSettings } from "./settings.js";
+import { createRow, median, type Row } from "../row.ts";
+import { readCpuMs, readMemoryMiB } from "./cluster.ts";
+import { type Contender, findTitle, withContenders } from "./contenders.ts";
+import { createSmallPuts } from "./load.ts";
+import { isContending, readSettings } from "./settings.ts";
 
 const units = { "20-puts-a-second": "ms", "idle-cpu": "%", "idle-memory": "MiB" };
 type Figures = Record<keyof typeof units, number>;

@@ -1,5 +1,5 @@
-import { readSize } from "../store/cluster.js";
-import { contenderNames } from "./contenders.js";
+import { readSize } from "../store/cluster.ts";
+import { contenderNames } from "./contenders.ts";
 
 /** The length of a measurement. `bench/README.md` lists the variables that change it. */
 export interface Settings {

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { createRow, median, type Row } from "../row.js";
-import { readCpuMs } from "./cluster.js";
-import { type ContenderName, type Contenders, findTitle, withContenders } from "./contenders.js";
-import { createSmallPuts, type Load } from "./load.js";
-import { isContending, isSelected } from "./settings.js";
-import { takeTurns } from "./take-turns.js";
+import { createRow, median, type Row } from "../row.ts";
+import { readCpuMs } from "./cluster.ts";
+import { type ContenderName, type Contenders, findTitle, withContenders } from "./contenders.ts";
+import { createSmallPuts, type Load } from "./load.ts";
+import { isContending, isSelected } from "./settings.ts";
+import { takeTurns } from "./take-turns.ts";
 
 /** A load on two clusters. Its figure is the latency with one call in flight, or else the rate. */
 interface Workload {

@@ -1,5 +1,5 @@
-import { createRow, type Figure, type Row } from "../row.js";
-import { readSettings, type Settings } from "./settings.js";
+import { createRow, type Figure, type Row } from "../row.ts";
+import { readSettings, type Settings } from "./settings.ts";
 
 /** How the contenders of one comparison are measured. */
 export interface Turns<Contender, Result> {

@@ -1,9 +1,9 @@
 import { deepStrictEqual } from "node:assert";
-import { isSelected, readSettings } from "../cluster/settings.js";
-import { alternate } from "../cluster/take-turns.js";
-import type { Row } from "../row.js";
-import { withDirectory } from "../store/cluster.js";
-import type { EngineName } from "../store/rows-store.js";
+import { isSelected, readSettings } from "../cluster/settings.ts";
+import { alternate } from "../cluster/take-turns.ts";
+import type { Row } from "../row.ts";
+import { withDirectory } from "../store/cluster.ts";
+import type { EngineName } from "../store/rows-store.ts";
 import {
   customerCount,
   type OrdersNode,
@@ -11,7 +11,7 @@ import {
   orderCount,
   type SqliteOrders,
   startOrders,
-} from "./orders.js";
+} from "./orders.ts";
 
 type Read = (step: number) => unknown;
 

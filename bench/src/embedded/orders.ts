@@ -2,8 +2,8 @@ import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { defineStore, type StoreNode, startNode, table } from "@octopii/store";
 import { lmdbEngine } from "@octopii/store-lmdb";
-import { planCluster } from "../store/cluster.js";
-import type { EngineName } from "../store/rows-store.js";
+import { planCluster } from "../store/cluster.ts";
+import type { EngineName } from "../store/rows-store.ts";
 
 export const orderCount = 100_000;
 export const customerCount = 2_000;

@@ -8,7 +8,7 @@
 import { type coordinationStore, createCoordinator } from "@octopii/coordination";
 import { connect as connectCore } from "@octopii/core";
 import { connect } from "@octopii/store";
-import { itemsMachine } from "../cluster/typed/items.js";
+import { itemsMachine } from "../cluster/typed/items.ts";
 
 const [api, json = ""] = process.argv.slice(2);
 const options = JSON.parse(json);

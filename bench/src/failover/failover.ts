@@ -2,12 +2,12 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { findEtcd } from "../cluster/etcd-cluster.js";
-import { isContending, isSelected, readSettings } from "../cluster/settings.js";
-import { createRow, expectNone, type Figure, median, type Row } from "../row.js";
-import { checkNamespaces, isolate } from "./network.js";
-import type { EventName, Series } from "./series.js";
-import type { Outage } from "./writer.js";
+import { findEtcd } from "../cluster/etcd-cluster.ts";
+import { isContending, isSelected, readSettings } from "../cluster/settings.ts";
+import { createRow, expectNone, type Figure, median, type Row } from "../row.ts";
+import { checkNamespaces, isolate } from "./network.ts";
+import type { EventName, Series } from "./series.ts";
+import type { Outage } from "./writer.ts";
 
 const goals: Readonly<Record<EventName, Pick<Figure, "goal" | "goalRatio">>> = {
   // Not a ratio, because etcd's own time varies more than tenfold between runs.

@@ -1,6 +1,6 @@
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import type { Host } from "../cluster/cluster.js";
+import type { Host } from "../cluster/cluster.ts";
 
 /** Network namespaces, one per member, on a bridge in the caller's namespace. */
 export interface Network {

@@ -5,11 +5,11 @@
  */
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Member } from "../cluster/cluster.js";
-import { withDirectory } from "../store/cluster.js";
-import { createNetwork, type Network } from "./network.js";
-import { type System, type SystemChoice, startSystem } from "./systems.js";
-import { type Outage, Writer } from "./writer.js";
+import type { Member } from "../cluster/cluster.ts";
+import { withDirectory } from "../store/cluster.ts";
+import { createNetwork, type Network } from "./network.ts";
+import { type System, type SystemChoice, startSystem } from "./systems.ts";
+import { type Outage, Writer } from "./writer.ts";
 
 export type EventName = "rolling" | "sigkill" | "partitioned";
 

@@ -1,10 +1,10 @@
-import type { Cluster, ClusterOptions, Member } from "../cluster/cluster.js";
+import type { Cluster, ClusterOptions, Member } from "../cluster/cluster.ts";
 
-import { type Etcd, startEtcdCluster } from "../cluster/etcd-cluster.js";
-import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
-import { getScriptCommand } from "../cluster/probed-member.js";
-import { waitFor } from "../load/timing.js";
-import { maxWaitMs, Writer } from "./writer.js";
+import { type Etcd, startEtcdCluster } from "../cluster/etcd-cluster.ts";
+import { startOctopiiCluster } from "../cluster/octopii-cluster.ts";
+import { getScriptCommand } from "../cluster/probed-member.ts";
+import { waitFor } from "../load/timing.ts";
+import { maxWaitMs, Writer } from "./writer.ts";
 
 type Api = "store" | "typed";
 

@@ -1,7 +1,7 @@
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
-import { waitFor } from "../load/timing.js";
+import { waitFor } from "../load/timing.ts";
 
 /** What a sequential client observed during one event. */
 export interface Outage {

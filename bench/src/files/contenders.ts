@@ -1,16 +1,16 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { baseline, checkout } from "../cluster/checkouts.js";
-import type { Member } from "../cluster/cluster.js";
+import { baseline, checkout } from "../cluster/checkouts.ts";
+import type { Member } from "../cluster/cluster.ts";
 import {
   createProbedCluster,
   createProbedProcess,
   findLeader,
   type ProbedMember,
-} from "../cluster/probed-member.js";
-import { isContending } from "../cluster/settings.js";
-import type { NodeProbes } from "./files-process.js";
-import { createNatsCluster } from "./nats-cluster.js";
+} from "../cluster/probed-member.ts";
+import { isContending } from "../cluster/settings.ts";
+import type { NodeProbes } from "./files-process.ts";
+import { createNatsCluster } from "./nats-cluster.ts";
 
 export type Role = "client" | "leader" | "follower";
 export type Caller = ProbedMember<NodeProbes>;

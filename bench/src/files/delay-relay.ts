@@ -7,7 +7,7 @@
  */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { serveProbes } from "../cluster/serve-probes.js";
+import { serveProbes } from "../cluster/serve-probes.ts";
 
 export interface RelayOptions {
   readonly roundTripMs: number;

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { createReadStream, statSync } from "node:fs";
 import type { Readable } from "node:stream";
-import { runRound } from "../cluster/load.js";
-import { time } from "../load/timing.js";
+import { runRound } from "../cluster/load.ts";
+import { time } from "../load/timing.ts";
 
 /** The calls that both systems have. */
 export interface FileStore {

@@ -3,9 +3,9 @@
  * and the checkout whose build it runs.
  */
 import type { Node } from "@octopii/core";
-import { importCore } from "../cluster/checkouts.js";
-import { serveProbes } from "../cluster/serve-probes.js";
-import { createFileProbes, type FileProbes, measureSend, type Sample } from "./file-probes.js";
+import { importCore } from "../cluster/checkouts.ts";
+import { serveProbes } from "../cluster/serve-probes.ts";
+import { createFileProbes, type FileProbes, measureSend, type Sample } from "./file-probes.ts";
 
 export type NodeProbes = FileProbes & {
   isLeader(): boolean;

@@ -1,17 +1,17 @@
 import { randomBytes } from "node:crypto";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { readCpuMs, stopAll } from "../cluster/cluster.js";
-import { createProbedProcess, waitUntilIdle } from "../cluster/probed-member.js";
-import { isContending, isSelected, readSettings } from "../cluster/settings.js";
-import { runRounds, warmUp } from "../cluster/take-turns.js";
-import { createRow, expectNone, median, type Row } from "../row.js";
-import { withDirectory } from "../store/cluster.js";
-import { type Contender, createContenders, type Role } from "./contenders.js";
-import type { RelayOptions, RelayProbes } from "./delay-relay.js";
-import { mebibyte } from "./file-probes.js";
-import { natsTitle } from "./nats-cluster.js";
-import { laneWorkload, largeMebibytes, type Workload, workloads } from "./workloads.js";
+import { readCpuMs, stopAll } from "../cluster/cluster.ts";
+import { createProbedProcess, waitUntilIdle } from "../cluster/probed-member.ts";
+import { isContending, isSelected, readSettings } from "../cluster/settings.ts";
+import { runRounds, warmUp } from "../cluster/take-turns.ts";
+import { createRow, expectNone, median, type Row } from "../row.ts";
+import { withDirectory } from "../store/cluster.ts";
+import { type Contender, createContenders, type Role } from "./contenders.ts";
+import type { RelayOptions, RelayProbes } from "./delay-relay.ts";
+import { mebibyte } from "./file-probes.ts";
+import { natsTitle } from "./nats-cluster.ts";
+import { laneWorkload, largeMebibytes, type Workload, workloads } from "./workloads.ts";
 
 /** One contender's part in each round of a workload. */
 interface Turn {

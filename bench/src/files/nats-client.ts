@@ -3,8 +3,8 @@ import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ObjectStore, Objm, setSha256Backend } from "@nats-io/obj";
 import { type ConnectionOptions, connect } from "@nats-io/transport-node";
-import { serveProbes } from "../cluster/serve-probes.js";
-import { createFileProbes, type FileStore } from "./file-probes.js";
+import { serveProbes } from "../cluster/serve-probes.ts";
+import { createFileProbes, type FileStore } from "./file-probes.ts";
 
 const [json = "", port] = process.argv.slice(2);
 setSha256Backend("native");

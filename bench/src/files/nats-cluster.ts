@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { findFreePort, loopback, Member } from "../cluster/cluster.js";
-import { writeSelfSignedCertificate } from "../cluster/self-signed-certificate.js";
-import { findGoPeer } from "../peers/go-peer.js";
+import { findFreePort, loopback, Member } from "../cluster/cluster.ts";
+import { writeSelfSignedCertificate } from "../cluster/self-signed-certificate.ts";
+import { findGoPeer } from "../peers/go-peer.ts";
 
 /** The version is that of `peers/nats/go.mod`. */
 export const natsTitle = "NATS 2.15.4 object store";

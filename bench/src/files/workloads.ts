@@ -1,8 +1,8 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { readSize } from "../store/cluster.js";
-import type { Caller, Contender, Role } from "./contenders.js";
-import { type FileSet, mebibyte, type Sample } from "./file-probes.js";
+import { readSize } from "../store/cluster.ts";
+import type { Caller, Contender, Role } from "./contenders.ts";
+import { type FileSet, mebibyte, type Sample } from "./file-probes.ts";
 
 /** A kind of call. It has a row for each role that makes it. */
 export interface Workload {

@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { findPackageJSON } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
-import { findTitle } from "../cluster/contenders.js";
-import { isContending, isSelected } from "../cluster/settings.js";
-import { takeTurns } from "../cluster/take-turns.js";
-import { sendInBatches } from "../load/timing.js";
-import { createRow, median, type Row } from "../row.js";
-import { readSize, withDirectory } from "../store/cluster.js";
-import { type System, startBullMq, startGraphile, startOctopii } from "./systems.js";
+import { findTitle } from "../cluster/contenders.ts";
+import { isContending, isSelected } from "../cluster/settings.ts";
+import { takeTurns } from "../cluster/take-turns.ts";
+import { sendInBatches } from "../load/timing.ts";
+import { createRow, median, type Row } from "../row.ts";
+import { readSize, withDirectory } from "../store/cluster.ts";
+import { type System, startBullMq, startGraphile, startOctopii } from "./systems.ts";
 
 const jobCount = readSize("OCTOPII_BENCH_JOBS", 20_000);
 

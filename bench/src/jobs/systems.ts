@@ -5,13 +5,13 @@ import { connect } from "@octopii/store";
 import { Queue as BullQueue } from "bullmq";
 import { makeWorkerUtils } from "graphile-worker";
 
-import { startPostgres } from "../cluster/databases/postgres-cluster.js";
-import { startRedis } from "../cluster/databases/redis-cluster.js";
-import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
-import { getProfileFlags } from "../cluster/probed-member.js";
-import { postgresSettings } from "../tables/users-postgres.js";
-import type { Work } from "./work.js";
-import type { Request, Target } from "./worker.js";
+import { startPostgres } from "../cluster/databases/postgres-cluster.ts";
+import { startRedis } from "../cluster/databases/redis-cluster.ts";
+import { startOctopiiCluster } from "../cluster/octopii-cluster.ts";
+import { getProfileFlags } from "../cluster/probed-member.ts";
+import { postgresSettings } from "../tables/users-postgres.ts";
+import type { Work } from "./work.ts";
+import type { Request, Target } from "./worker.ts";
 
 /** Three servers, a producer in this process, and a worker process. */
 export interface System {

@@ -1,6 +1,6 @@
 /** The worker process of one system. Its argument is a {@link Target}, and its parent calls it. */
 import { type ConnectOptions, connect } from "@octopii/store";
-import { defineWork } from "./work.js";
+import { defineWork } from "./work.ts";
 
 export type Target =
   | { readonly system: "octopii"; readonly options: ConnectOptions }

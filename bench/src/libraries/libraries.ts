@@ -1,12 +1,12 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { stopAll } from "../cluster/cluster.js";
-import { findLeader, waitUntilIdle } from "../cluster/probed-member.js";
-import { isSelected, readSettings } from "../cluster/settings.js";
-import { takeTurns } from "../cluster/take-turns.js";
-import { createRow, type Row } from "../row.js";
-import { readSize, withDirectory } from "../store/cluster.js";
-import { createMembers, getTitle, type MapMember, type System } from "./systems.js";
+import { stopAll } from "../cluster/cluster.ts";
+import { findLeader, waitUntilIdle } from "../cluster/probed-member.ts";
+import { isSelected, readSettings } from "../cluster/settings.ts";
+import { takeTurns } from "../cluster/take-turns.ts";
+import { createRow, type Row } from "../row.ts";
+import { readSize, withDirectory } from "../store/cluster.ts";
+import { createMembers, getTitle, type MapMember, type System } from "./systems.ts";
 
 interface Comparison {
   readonly ours: System;

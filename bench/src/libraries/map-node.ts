@@ -1,7 +1,7 @@
 /** A node that puts load on itself. Arguments: its options, the port of its probes, and its API. */
 import { randomBytes } from "node:crypto";
-import { type Round, runRound } from "../cluster/load.js";
-import { serveProbes } from "../cluster/serve-probes.js";
+import { type Round, runRound } from "../cluster/load.ts";
+import { serveProbes } from "../cluster/serve-probes.ts";
 import {
   createHandWrittenMap,
   createTypedMap,
@@ -9,7 +9,7 @@ import {
   keyBytes,
   pageItems,
   valueBytes,
-} from "./maps.js";
+} from "./maps.ts";
 
 const [options = "", port, api] = process.argv.slice(2);
 const map = (api === "typed" ? createTypedMap : createHandWrittenMap)(JSON.parse(options));

@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { findFreeAddress, loopback } from "../cluster/cluster.js";
-import { createProbedCluster, ProbedMember } from "../cluster/probed-member.js";
-import { writeSelfSignedCertificate } from "../cluster/self-signed-certificate.js";
-import { buildGoProgram, findGoPeer } from "../peers/go-peer.js";
-import type { MapProbes } from "./map-node.js";
+import { findFreeAddress, loopback } from "../cluster/cluster.ts";
+import { createProbedCluster, ProbedMember } from "../cluster/probed-member.ts";
+import { writeSelfSignedCertificate } from "../cluster/self-signed-certificate.ts";
+import { buildGoProgram, findGoPeer } from "../peers/go-peer.ts";
+import type { MapProbes } from "./map-node.ts";
 
 /** Only the peers in Go have `callAddress`, and only their client reads `server`. */
 type Probes = Omit<MapProbes, "run"> & {

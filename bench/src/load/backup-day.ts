@@ -8,10 +8,10 @@ import { createStoreNode, defineStore, startNode, table } from "@octopii/store";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
-import { cli } from "../cluster/octopii-cluster.js";
-import { createRow, type Row } from "../row.js";
-import { withDirectory } from "../store/cluster.js";
-import { time } from "./timing.js";
+import { cli } from "../cluster/octopii-cluster.ts";
+import { createRow, type Row } from "../row.ts";
+import { withDirectory } from "../store/cluster.ts";
+import { time } from "./timing.ts";
 
 /** With the default `maxLagMs`, a node uploads every 2.5 s. */
 const objectsPerDay = 34_560;

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { isSelected, readSettings } from "../cluster/settings.js";
-import { takeTurns } from "../cluster/take-turns.js";
-import { createRow, type Row } from "../row.js";
-import { type LoadCluster, withLoadCluster } from "./load-cluster.js";
-import { time, waitFor } from "./timing.js";
+import { isSelected, readSettings } from "../cluster/settings.ts";
+import { takeTurns } from "../cluster/take-turns.ts";
+import { createRow, type Row } from "../row.ts";
+import { type LoadCluster, withLoadCluster } from "./load-cluster.ts";
+import { time, waitFor } from "./timing.ts";
 
 /** Rounds differ by more than a backup costs, so the ratio needs many. Each outlasts an upload. */
 const settings = readSettings({ rounds: 9, roundMs: 4_000 });
@@ -60,7 +60,7 @@ export async function benchBackup(): Promise<Row[]> {
     );
   if (isSelected("day")) {
     // It loads the simulator, which must not be in the heap of the clients above.
-    const { measureDayOfWrites } = await import("./backup-day.js");
+    const { measureDayOfWrites } = await import("./backup-day.ts");
     rows.push(...(await measureDayOfWrites()));
   }
   return rows;

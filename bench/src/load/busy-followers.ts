@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { readSettings } from "../cluster/settings.js";
-import { createRow, expectNone, type Row } from "../row.js";
-import { type LoadSettings, withLoadCluster } from "./load-cluster.js";
+import { readSettings } from "../cluster/settings.ts";
+import { createRow, expectNone, type Row } from "../row.ts";
+import { type LoadSettings, withLoadCluster } from "./load-cluster.ts";
 
 const turnMs = 40;
 /** Node.js reads 32 datagrams in a turn. Loopback's large datagrams would hide that limit. */

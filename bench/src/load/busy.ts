@@ -1,19 +1,19 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { measureBusyApplication } from "../application/busy-application.js";
-import { isSelected } from "../cluster/settings.js";
-import { createRow, expectNone, type Row } from "../row.js";
-import { measureBusyFollowers } from "./busy-followers.js";
-import { measureFailoverBurst } from "./failover-burst.js";
-import { runIsolated } from "./isolated.js";
+import { measureBusyApplication } from "../application/busy-application.ts";
+import { isSelected } from "../cluster/settings.ts";
+import { createRow, expectNone, type Row } from "../row.ts";
+import { measureBusyFollowers } from "./busy-followers.ts";
+import { measureFailoverBurst } from "./failover-burst.ts";
+import { runIsolated } from "./isolated.ts";
 import {
   callRepeatedly,
   countFailures,
   type LoadCluster,
   withLoadCluster,
-} from "./load-cluster.js";
-import { listOutages } from "./outages.js";
-import { overload } from "./overload.js";
-import { time, waitFor } from "./timing.js";
+} from "./load-cluster.ts";
+import { listOutages } from "./outages.ts";
+import { overload } from "./overload.ts";
+import { time, waitFor } from "./timing.ts";
 
 /** Times the handover of a leader that blocks for 500 ms in each turn of its event loop. */
 async function busyLeader({ nodes: [leader, other], client }: LoadCluster): Promise<Row[]> {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Store, StoreError } from "@octopii/store";
-import type { loadStore } from "./load-store.js";
-import { time, waitFor } from "./timing.js";
+import type { loadStore } from "./load-store.ts";
+import { time, waitFor } from "./timing.ts";
 
 type LoadStore = Store<typeof loadStore>;
 

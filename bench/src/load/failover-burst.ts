@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { readSettings } from "../cluster/settings.js";
-import { createRow, expectNone, type Row } from "../row.js";
-import type { LoadCluster } from "./load-cluster.js";
-import { time } from "./timing.js";
+import { readSettings } from "../cluster/settings.ts";
+import { createRow, expectNone, type Row } from "../row.ts";
+import type { LoadCluster } from "./load-cluster.ts";
+import { time } from "./timing.ts";
 
 async function sendBurst({ client }: LoadCluster, occasion: string): Promise<void> {
   const calls = Array.from({ length: 3_000 }, (_, key) => client.commands.put([key]));

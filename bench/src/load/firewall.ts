@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import type { Host } from "../cluster/cluster.js";
+import type { Host } from "../cluster/cluster.ts";
 
 /** Replaces the nftables rule for the packets that a host receives. Null accepts all. */
 export function setFirewall(host: Host, rule: string | null): void {

@@ -2,8 +2,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
-import { checkNamespaces, isolate } from "../failover/network.js";
-import type { Row } from "../row.js";
+import { checkNamespaces, isolate } from "../failover/network.ts";
+import type { Row } from "../row.ts";
 
 /** @param script - Prints its rows as JSON. */
 export async function runIsolated(script: string): Promise<Row[]> {

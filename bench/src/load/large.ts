@@ -1,10 +1,10 @@
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { readMemoryMiB } from "../cluster/cluster.js";
-import { createRow, expectNone, type Row } from "../row.js";
-import { startRsync } from "../shipping-lane/rsync.js";
-import { readSize } from "../store/cluster.js";
+import { readMemoryMiB } from "../cluster/cluster.ts";
+import { createRow, expectNone, type Row } from "../row.ts";
+import { startRsync } from "../shipping-lane/rsync.ts";
+import { readSize } from "../store/cluster.ts";
 import {
   callRepeatedly,
   countFailures,
@@ -13,8 +13,8 @@ import {
   measureBytes,
   mebibyte,
   withLoadCluster,
-} from "./load-cluster.js";
-import { time } from "./timing.js";
+} from "./load-cluster.ts";
+import { time } from "./timing.ts";
 
 const rowCount = readSize("OCTOPII_BENCH_ROWS", 300_000);
 const updatesPerSecond = 1_000;

@@ -2,11 +2,11 @@ import type { ChildProcess } from "node:child_process";
 import { readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { connect, type Store } from "@octopii/store";
-import { type Host, loopback, Member, stopAll } from "../cluster/cluster.js";
-import { getScriptCommand } from "../cluster/probed-member.js";
-import { planCluster, withDirectory } from "../store/cluster.js";
-import type { Probes } from "./load-node.js";
-import type { loadStore } from "./load-store.js";
+import { type Host, loopback, Member, stopAll } from "../cluster/cluster.ts";
+import { getScriptCommand } from "../cluster/probed-member.ts";
+import { planCluster, withDirectory } from "../store/cluster.ts";
+import type { Probes } from "./load-node.ts";
+import type { loadStore } from "./load-store.ts";
 
 export const mebibyte: number = 2 ** 20;
 

@@ -1,10 +1,10 @@
 /** A node of {@link loadStore}. Its argument is its options, and its parent calls its probes. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { startNode } from "@octopii/store";
-import { type RoundResult, runRound } from "../cluster/load.js";
-import { type ExcessLoad, sendExcess } from "./excess-load.js";
-import { block, loadStore } from "./load-store.js";
-import { sendInBatches } from "./timing.js";
+import { type RoundResult, runRound } from "../cluster/load.ts";
+import { type ExcessLoad, sendExcess } from "./excess-load.ts";
+import { block, loadStore } from "./load-store.ts";
+import { sendInBatches } from "./timing.ts";
 
 const options = JSON.parse(process.argv[2] as string);
 const starting = startNode(loadStore, options);

@@ -1,4 +1,4 @@
-import { isSelected } from "../cluster/settings.js";
+import { isSelected } from "../cluster/settings.ts";
 
 /** A period in which a firewall handles all TCP packets with the nftables statement `verdict`. */
 export interface Outage {

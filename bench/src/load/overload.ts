@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Store } from "@octopii/store";
-import { createRow, expectNone, type Row } from "../row.js";
-import { readSize } from "../store/cluster.js";
+import { createRow, expectNone, type Row } from "../row.ts";
+import { readSize } from "../store/cluster.ts";
 import {
   type ExcessLoad,
   factors,
   measureCapacity,
   measureRecovery,
   sendExcess,
-} from "./excess-load.js";
-import { callRepeatedly, countFailures, type LoadCluster } from "./load-cluster.js";
-import { loadStore } from "./load-store.js";
+} from "./excess-load.ts";
+import { callRepeatedly, countFailures, type LoadCluster } from "./load-cluster.ts";
+import { loadStore } from "./load-store.ts";
 
 const durationMs = readSize("OCTOPII_BENCH_ROUND_MS", 10_000);
 const defaultTimeoutMs = 10_000;

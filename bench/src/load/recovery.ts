@@ -1,12 +1,12 @@
 /** Measures how long writes pause after a firewall changes. Run it with `runIsolated`. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Host } from "../cluster/cluster.js";
-import { createNetwork } from "../failover/network.js";
-import { createRow, type Row } from "../row.js";
-import { readSize } from "../store/cluster.js";
-import { setFirewall } from "./firewall.js";
-import { callRepeatedly, type LoadCluster, withLoadCluster } from "./load-cluster.js";
-import { time } from "./timing.js";
+import type { Host } from "../cluster/cluster.ts";
+import { createNetwork } from "../failover/network.ts";
+import { createRow, type Row } from "../row.ts";
+import { readSize } from "../store/cluster.ts";
+import { setFirewall } from "./firewall.ts";
+import { callRepeatedly, type LoadCluster, withLoadCluster } from "./load-cluster.ts";
+import { time } from "./timing.ts";
 
 const rounds = readSize("OCTOPII_BENCH_ROUNDS", 5);
 const { hosts, close } = await createNetwork();

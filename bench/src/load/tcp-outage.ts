@@ -1,11 +1,11 @@
 /** Compares `auto` with `tcp` in busy clusters whose TCP fails. Run it with `runIsolated`. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { createNetwork } from "../failover/network.js";
-import { createRow, type Row } from "../row.js";
-import { setFirewall } from "./firewall.js";
-import { type LoadCluster, withLoadCluster } from "./load-cluster.js";
-import type { TimedWrite } from "./load-node.js";
-import { listOutages, type Outage } from "./outages.js";
+import { createNetwork } from "../failover/network.ts";
+import { createRow, type Row } from "../row.ts";
+import { setFirewall } from "./firewall.ts";
+import { type LoadCluster, withLoadCluster } from "./load-cluster.ts";
+import type { TimedWrite } from "./load-node.ts";
+import { listOutages, type Outage } from "./outages.ts";
 
 const turnMs = 40;
 /** How long the load runs before and after an outage. */

@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { type LineProcess, startLineProcess } from "../cluster/line-process.js";
+import { type LineProcess, startLineProcess } from "../cluster/line-process.ts";
 
 /** Starts a peer that has been built. Each line of its input describes one round. */
 export type StartRustPeer = (

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import type { Clock, Random } from "@octopii/interfaces";
 import { openRaftNode, type RaftNode } from "@octopii/raft";
-import { emptyStateMachine, MemoryHub, MemoryLog, NoSnapshots } from "./memory-dependencies.js";
-import { createTurnLoop } from "./turn-loop.js";
+import { emptyStateMachine, MemoryHub, MemoryLog, NoSnapshots } from "./memory-dependencies.ts";
+import { createTurnLoop } from "./turn-loop.ts";
 
 const scheduler = createTurnLoop();
 

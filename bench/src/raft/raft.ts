@@ -1,7 +1,7 @@
-import { alternate } from "../cluster/take-turns.js";
-import { buildRustPeer } from "../peers/rust-peer.js";
-import type { Row } from "../row.js";
-import { openGroup, proposalsPerSecond } from "./group.js";
+import { alternate } from "../cluster/take-turns.ts";
+import { buildRustPeer } from "../peers/rust-peer.ts";
+import type { Row } from "../row.ts";
+import { openGroup, proposalsPerSecond } from "./group.ts";
 
 /** openraft is fastest with many clients on one thread, and with a single client on two. */
 const workloads = [

@@ -8,7 +8,7 @@ import {
   type sendUnaryData,
 } from "@grpc/grpc-js";
 import { loadDevCertificates, nodeServerName } from "@octopii/certificates";
-import type { Contender } from "./contender.js";
+import type { Contender } from "./contender.ts";
 
 const pass = (bytes: Uint8Array): Buffer => bytes as Buffer;
 const defineMethod = (path: string, responseStream: boolean) => ({

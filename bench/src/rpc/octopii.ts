@@ -7,7 +7,7 @@ import {
   serverStream,
   unary,
 } from "@octopii/rpc";
-import type { Contender } from "./contender.js";
+import type { Contender } from "./contender.ts";
 
 const bytes = { request: bytesCodec, response: bytesCodec };
 const service = defineService("bench", { echo: unary(bytes), watch: serverStream(bytes) });

@@ -1,12 +1,12 @@
 import { type ChildProcess, fork } from "node:child_process";
-import { nextMessage } from "../cluster/cluster.js";
-import { readSettings } from "../cluster/settings.js";
-import { alternate } from "../cluster/take-turns.js";
-import { median, type Row } from "../row.js";
-import { withDirectory } from "../store/cluster.js";
-import type { BenchClient } from "./contender.js";
-import { grpc } from "./grpc.js";
-import { octopii } from "./octopii.js";
+import { nextMessage } from "../cluster/cluster.ts";
+import { readSettings } from "../cluster/settings.ts";
+import { alternate } from "../cluster/take-turns.ts";
+import { median, type Row } from "../row.ts";
+import { withDirectory } from "../store/cluster.ts";
+import type { BenchClient } from "./contender.ts";
+import { grpc } from "./grpc.ts";
+import { octopii } from "./octopii.ts";
 
 const small = Buffer.alloc(64, 1);
 const large = Buffer.alloc(1024 * 1024, 1);

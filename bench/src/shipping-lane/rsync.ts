@@ -4,8 +4,8 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
-import { findFreePort } from "../cluster/cluster.js";
-import { time } from "../load/timing.js";
+import { findFreePort } from "../cluster/cluster.ts";
+import { time } from "../load/timing.ts";
 
 const run = promisify(execFile);
 

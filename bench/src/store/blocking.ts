@@ -1,8 +1,8 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createRow, type Row } from "../row.js";
-import { type PlannedNode, planCluster, readSize, withDirectory } from "./cluster.js";
-import { type EngineName, fill, type RowsNode, startRowsNode, toKey } from "./rows-store.js";
+import { createRow, type Row } from "../row.ts";
+import { type PlannedNode, planCluster, readSize, withDirectory } from "./cluster.ts";
+import { type EngineName, fill, type RowsNode, startRowsNode, toKey } from "./rows-store.ts";
 
 const timeoutMs = 120_000;
 

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Member, NodeOptions } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
-import { type ClusterOptions, findFreeAddress } from "../cluster/cluster.js";
-import { createIssuer } from "../cluster/create-issuer.js";
+import { type ClusterOptions, findFreeAddress } from "../cluster/cluster.ts";
+import { createIssuer } from "../cluster/create-issuer.ts";
 
 /** Calls `run` with a new directory on the benchmarked disk, and removes it afterwards. */
 export async function withDirectory<Result>(

@@ -1,7 +1,7 @@
 import type { NodeOptions } from "@octopii/core";
 import { defineStore, type StoreNode, startNode, table } from "@octopii/store";
 import { lmdbEngine } from "@octopii/store-lmdb";
-import { sendInBatches } from "../load/timing.js";
+import { sendInBatches } from "../load/timing.ts";
 
 /** Pads row numbers, so that key order is numeric order. */
 export const toKey = (row: number): string => `row-${String(row).padStart(9, "0")}`;

@@ -1,14 +1,14 @@
-import { findTitle } from "../cluster/contenders.js";
-import { startPostgres } from "../cluster/databases/postgres-cluster.js";
-import { runRound } from "../cluster/load.js";
-import { isContending, isSelected } from "../cluster/settings.js";
-import { takeTurns } from "../cluster/take-turns.js";
-import { createRow, type Row } from "../row.js";
-import { withDirectory } from "../store/cluster.js";
-import type { EngineName } from "../store/rows-store.js";
-import { createUser, pageRows, toKey, type User } from "./users.js";
-import { fill, rowCount, teams, type Users, withUsersCluster } from "./users-cluster.js";
-import { fillPostgres, postgresSettings } from "./users-postgres.js";
+import { findTitle } from "../cluster/contenders.ts";
+import { startPostgres } from "../cluster/databases/postgres-cluster.ts";
+import { runRound } from "../cluster/load.ts";
+import { isContending, isSelected } from "../cluster/settings.ts";
+import { takeTurns } from "../cluster/take-turns.ts";
+import { createRow, type Row } from "../row.ts";
+import { withDirectory } from "../store/cluster.ts";
+import type { EngineName } from "../store/rows-store.ts";
+import { createUser, pageRows, toKey, type User } from "./users.ts";
+import { fill, rowCount, teams, type Users, withUsersCluster } from "./users-cluster.ts";
+import { fillPostgres, postgresSettings } from "./users-postgres.ts";
 
 /** Measures pages and inserts on a table with three indexes, and the size of its rows. */
 export async function benchTables(): Promise<Row[]> {

@@ -1,12 +1,12 @@
 import { connect, type Store } from "@octopii/store";
 
-import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
-import type { ProbedMember } from "../cluster/probed-member.js";
-import { sendInBatches } from "../load/timing.js";
-import { readSize, withDirectory } from "../store/cluster.js";
-import type { EngineName } from "../store/rows-store.js";
-import type { usersStore } from "./users.js";
-import type { UsersProbes } from "./users-node.js";
+import { startOctopiiCluster } from "../cluster/octopii-cluster.ts";
+import type { ProbedMember } from "../cluster/probed-member.ts";
+import { sendInBatches } from "../load/timing.ts";
+import { readSize, withDirectory } from "../store/cluster.ts";
+import type { EngineName } from "../store/rows-store.ts";
+import type { usersStore } from "./users.ts";
+import type { UsersProbes } from "./users-node.ts";
 
 export type Users = Store<typeof usersStore>;
 

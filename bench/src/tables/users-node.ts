@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { startNode } from "@octopii/store";
 import { lmdbEngine } from "@octopii/store-lmdb";
-import { serveProbes } from "../cluster/serve-probes.js";
-import { usersStore } from "./users.js";
+import { serveProbes } from "../cluster/serve-probes.ts";
+import { usersStore } from "./users.ts";
 
 const [json = "", port, engine] = process.argv.slice(2);
 const options = JSON.parse(json);

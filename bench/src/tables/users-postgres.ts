@@ -1,6 +1,6 @@
 import type pg from "pg";
-import { createUser, pageRows, toKey, type User } from "./users.js";
-import { rowCount, teams } from "./users-cluster.js";
+import { createUser, pageRows, toKey, type User } from "./users.ts";
+import { rowCount, teams } from "./users-cluster.ts";
 
 /** The table and its indexes fit in the cache, and no checkpoint starts during a round. */
 export const postgresSettings = { shared_buffers: "1GB", max_wal_size: "8GB" };

@@ -1,6 +1,6 @@
 import { identifyForCluster } from "@octopii/certificates";
 import type { Identify, TlsCredentials } from "@octopii/interfaces";
-import { createIssuer } from "../cluster/create-issuer.js";
+import { createIssuer } from "../cluster/create-issuer.ts";
 
 /** The TLS credentials for both ends of every benchmarked connection. */
 export interface Identities {

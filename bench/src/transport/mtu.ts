@@ -1,12 +1,12 @@
 /** Measures QUIC at the MTUs of real links. It changes loopback, so start it with `runIsolated`. */
 import { execFileSync } from "node:child_process";
 import { networkInterfaces } from "node:os";
-import { takeTurns } from "../cluster/take-turns.js";
-import { createRow, type Row } from "../row.js";
-import { createIdentities } from "./credentials.js";
-import { measureBulk } from "./transport.js";
-import { openNodeTls } from "./wires/node-tls.js";
-import { openOctopii } from "./wires/octopii.js";
+import { takeTurns } from "../cluster/take-turns.ts";
+import { createRow, type Row } from "../row.ts";
+import { createIdentities } from "./credentials.ts";
+import { measureBulk } from "./transport.ts";
+import { openNodeTls } from "./wires/node-tls.ts";
+import { openOctopii } from "./wires/octopii.ts";
 
 /** @param goalRatio - The goal against datagrams of 1,200 bytes. */
 async function measureMtu(mtu: number, goalRatio: number): Promise<Row[]> {

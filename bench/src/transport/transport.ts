@@ -1,10 +1,10 @@
-import { alternate } from "../cluster/take-turns.js";
-import { runIsolated } from "../load/isolated.js";
-import { median, type Row } from "../row.js";
-import { createIdentities } from "./credentials.js";
-import { openNodeTls } from "./wires/node-tls.js";
-import { openOctopii } from "./wires/octopii.js";
-import type { Wire } from "./wires/wire.js";
+import { alternate } from "../cluster/take-turns.ts";
+import { runIsolated } from "../load/isolated.ts";
+import { median, type Row } from "../row.ts";
+import { createIdentities } from "./credentials.ts";
+import { openNodeTls } from "./wires/node-tls.ts";
+import { openOctopii } from "./wires/octopii.ts";
+import type { Wire } from "./wires/wire.ts";
 
 const bulkBytes = 32 * 2 ** 20;
 

@@ -1,7 +1,7 @@
 /** Follows users of {@link shopMachine}. Arguments: the options of `connect()`, and a port. */
 import { type Client, connect } from "@octopii/core";
-import { serveProbes } from "../cluster/serve-probes.js";
-import { shopMachine } from "./shop.js";
+import { serveProbes } from "../cluster/serve-probes.ts";
+import { shopMachine } from "./shop.ts";
 
 const [options = "", port] = process.argv.slice(2);
 const clientCount = 10;

@@ -1,16 +1,16 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, connect } from "@octopii/core";
-import { stopAll } from "../cluster/cluster.js";
-import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
-import { createProbedProcess, type ProbedMember } from "../cluster/probed-member.js";
-import { readSettings } from "../cluster/settings.js";
-import { warmUp } from "../cluster/take-turns.js";
-import { time, waitFor } from "../load/timing.js";
-import { createRow, median, type Row } from "../row.js";
-import type { LiveProbes } from "./live-clients.js";
-import { shopMachine } from "./shop.js";
-import type { ShopProbes } from "./shop-node.js";
+import { stopAll } from "../cluster/cluster.ts";
+import { startOctopiiCluster } from "../cluster/octopii-cluster.ts";
+import { createProbedProcess, type ProbedMember } from "../cluster/probed-member.ts";
+import { readSettings } from "../cluster/settings.ts";
+import { warmUp } from "../cluster/take-turns.ts";
+import { time, waitFor } from "../load/timing.ts";
+import { createRow, median, type Row } from "../row.ts";
+import type { LiveProbes } from "./live-clients.ts";
+import { shopMachine } from "./shop.ts";
+import type { ShopProbes } from "./shop-node.ts";
 
 interface Processes {
   readonly node: ProbedMember<ShopProbes>;

@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, connect } from "@octopii/core";
-import { stopAll } from "../cluster/cluster.js";
-import { createProbedProcess, findLeader, type ProbedMember } from "../cluster/probed-member.js";
-import { callRepeatedly, countFailures } from "../load/load-cluster.js";
-import { time, waitFor } from "../load/timing.js";
-import { createRow, type Row } from "../row.js";
-import { planCluster } from "../store/cluster.js";
-import { shopMachine } from "./shop.js";
-import type { ShopProbes } from "./shop-node.js";
+import { stopAll } from "../cluster/cluster.ts";
+import { createProbedProcess, findLeader, type ProbedMember } from "../cluster/probed-member.ts";
+import { callRepeatedly, countFailures } from "../load/load-cluster.ts";
+import { time, waitFor } from "../load/timing.ts";
+import { createRow, type Row } from "../row.ts";
+import { planCluster } from "../store/cluster.ts";
+import { shopMachine } from "./shop.ts";
+import type { ShopProbes } from "./shop-node.ts";
 
 type ShopNode = ProbedMember<ShopProbes>;
 

@@ -1,9 +1,9 @@
-import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
-import { readSettings } from "../cluster/settings.js";
-import { alternate } from "../cluster/take-turns.js";
-import type { Row } from "../row.js";
-import { commands, createShop, queries, type Scan, timeScan } from "./shop.js";
-import type { ShopProbes } from "./shop-node.js";
+import { startOctopiiCluster } from "../cluster/octopii-cluster.ts";
+import { readSettings } from "../cluster/settings.ts";
+import { alternate } from "../cluster/take-turns.ts";
+import type { Row } from "../row.ts";
+import { commands, createShop, queries, type Scan, timeScan } from "./shop.ts";
+import type { ShopProbes } from "./shop-node.ts";
 
 /**
  * A command may take 30 times as long as plain JavaScript, and three times that if it opens nested

@@ -2,9 +2,9 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNode } from "@octopii/core";
-import { serveProbes } from "../cluster/serve-probes.js";
-import { time } from "../load/timing.js";
-import { type Scan, shopMachine, timeScan } from "./shop.js";
+import { serveProbes } from "../cluster/serve-probes.ts";
+import { time } from "../load/timing.ts";
+import { type Scan, shopMachine, timeScan } from "./shop.ts";
 
 const [options = "", port] = process.argv.slice(2);
 const node = createNode(JSON.parse(options), { stateMachine: shopMachine.create() });

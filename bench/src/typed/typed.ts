@@ -1,9 +1,9 @@
-import { isSelected } from "../cluster/settings.js";
-import type { Row } from "../row.js";
-import { readSize, withDirectory } from "../store/cluster.js";
-import { measureLiveQueries } from "./live-queries.js";
-import { measureOperations } from "./operations.js";
-import { measureScans } from "./scans.js";
+import { isSelected } from "../cluster/settings.ts";
+import type { Row } from "../row.ts";
+import { readSize, withDirectory } from "../store/cluster.ts";
+import { measureLiveQueries } from "./live-queries.ts";
+import { measureOperations } from "./operations.ts";
+import { measureScans } from "./scans.ts";
 
 /** Measures a state machine of `defineStateMachine()` with a large state. */
 export async function benchTyped(): Promise<Row[]> {

@@ -1,9 +1,9 @@
 import { openWalrus, type Walrus } from "@octopii/walrus";
-import { alternate } from "../cluster/take-turns.js";
-import { time } from "../load/timing.js";
-import { buildRustPeer, type StartRustPeer } from "../peers/rust-peer.js";
-import type { Row } from "../row.js";
-import { withDirectory } from "../store/cluster.js";
+import { alternate } from "../cluster/take-turns.ts";
+import { time } from "../load/timing.ts";
+import { buildRustPeer, type StartRustPeer } from "../peers/rust-peer.ts";
+import type { Row } from "../row.ts";
+import { withDirectory } from "../store/cluster.ts";
 
 /** One writer appends `entries` of 256 bytes, `batch` at a time. Each call waits for the disk. */
 interface Workload {

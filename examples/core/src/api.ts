@@ -3,7 +3,7 @@ import { toErrorResponse } from "@octopii/http";
 import { type Context, Hono } from "hono";
 import { bearerAuth } from "hono/bearer-auth";
 import { bodyLimit } from "hono/body-limit";
-import type { licences } from "./licences.js";
+import type { licences } from "./licences.ts";
 
 /** The key is a secret. It is in a header because proxies log URLs. */
 const readKey = (c: Context) => c.req.header("Licence-Key") ?? "";

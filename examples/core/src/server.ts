@@ -3,8 +3,8 @@ import { serve } from "@hono/node-server";
 import { continuousBackup } from "@octopii/backup";
 import { closeOnSignal, createLogger, createNode, readEnvironment } from "@octopii/core";
 import { createHttpHandler, serveHttp } from "@octopii/http";
-import { createApi } from "./api.js";
-import { licences } from "./licences.js";
+import { createApi } from "./api.ts";
+import { licences } from "./licences.ts";
 
 const logger = createLogger(); // obeys OCTOPII_LOG_JSON and OCTOPII_LOG_LEVEL, as the node does
 const { ADMIN_TOKEN, HTTP_HOST, NODE_ENV, PORT } = process.env;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { createApi } from "../src/api.js";
-import { licences } from "../src/licences.js";
+import { createApi } from "../src/api.ts";
+import { licences } from "../src/licences.ts";
 
 const key = "key";
 const adminPath = "/admin/licences/acme";

@@ -1,6 +1,6 @@
 import { type Model, partitionBy, simulate, type Workload } from "@octopii/simulator";
 import { expect, test } from "vitest";
-import { licences } from "../src/licences.js";
+import { licences } from "../src/licences.ts";
 
 interface Operation {
   kind: "issue" | "activate" | "deactivate";

@@ -2,8 +2,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isRejection, type Node } from "@octopii/core";
-import { startCluster } from "./cluster.js";
-import { createBank, createBankClient } from "./sqlite-bank.js";
+import { startCluster } from "./cluster.ts";
+import { createBank, createBankClient } from "./sqlite-bank.ts";
 
 const directory = await mkdtemp(join(tmpdir(), "octopii-bank-"));
 const replicas: ReturnType<typeof createBank>[] = [];

@@ -1,7 +1,7 @@
 /** One member of the bank, on core or on a bare Raft server. It runs the calls that it receives. */
 import { createNode, createTransport } from "@octopii/core";
 import { startRaftServer } from "@octopii/raft-server";
-import { createBank } from "../src/sqlite-bank.js";
+import { createBank } from "../src/sqlite-bank.ts";
 
 const { host, isSnapshotBroken, ...options } = JSON.parse(process.argv[2] as string);
 const bank = createBank(`${options.directory}-sqlite`) as Required<ReturnType<typeof createBank>>;

@@ -6,7 +6,7 @@ import { createClient, createTransport, Rejection } from "@octopii/core";
 import { testStateMachine } from "@octopii/simulator";
 import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createBank, createBankClient } from "../src/sqlite-bank.js";
+import { createBank, createBankClient } from "../src/sqlite-bank.ts";
 
 const names = ["Ada", "Barbara", "Grace", "Linus"];
 

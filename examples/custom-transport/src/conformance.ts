@@ -3,7 +3,7 @@ import { test } from "node:test";
 import * as certificates from "@octopii/certificates";
 import { testTlsTransport } from "@octopii/testing/transport-conformance";
 import { createTcpTransport } from "@octopii/transport-tcp";
-import webSocket from "./web-socket.js";
+import webSocket from "./web-socket.ts";
 
 const cases = testTlsTransport(
   "WebSocket",

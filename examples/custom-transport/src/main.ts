@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { createNode, isCoreError, keyValueClient, keyValueStore } from "@octopii/core";
-import webSocket from "./web-socket.js";
+import webSocket from "./web-socket.ts";
 
 const cluster = "demo";
 const basePort = Number(process.env.BASE_PORT ?? 7500);

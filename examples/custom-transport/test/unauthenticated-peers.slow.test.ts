@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { WebSocket } from "ws";
-import webSocket from "../src/web-socket.js";
+import webSocket from "../src/web-socket.ts";
 
 const host = "127.0.0.1";
 const ignore = () => undefined;

@@ -2,9 +2,9 @@
 import { createInterface } from "node:readline";
 import { connect, isRetryable } from "@octopii/core/client";
 import { createServiceClient } from "@octopii/rpc";
-import { retry } from "./failover.js";
-import { type Entry, logService } from "./services.js";
-import { getAddress } from "./settings.js";
+import { retry } from "./failover.ts";
+import { type Entry, logService } from "./services.ts";
+import { getAddress } from "./settings.ts";
 
 const [command, partition = "", consumer = "", segment] = process.argv.slice(2);
 const addresses = [1, 2, 3].map(getAddress);

@@ -1,9 +1,9 @@
 /** Serves clients, by routing each call to the node that has the segment. */
 import type { Node } from "@octopii/core";
 import { RpcError, type ServiceHandlers } from "@octopii/rpc";
-import { listReachable, peerTimeoutMs, tryMembers } from "./failover.js";
-import { metadata } from "./metadata.js";
-import { type logService, type SegmentId, segmentService } from "./services.js";
+import { listReachable, peerTimeoutMs, tryMembers } from "./failover.ts";
+import { metadata } from "./metadata.ts";
+import { type logService, type SegmentId, segmentService } from "./services.ts";
 
 export function createLog(node: Node): ServiceHandlers<typeof logService> {
   const { commit, getPosition } = metadata.client(node);

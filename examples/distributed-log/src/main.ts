@@ -1,11 +1,11 @@
 /** Runs one node: `pnpm member ID [CLUSTER_SIZE]`. */
 import { closeOnSignal, createNode } from "@octopii/core";
 import { openWalrus } from "@octopii/walrus";
-import { createLog } from "./log.js";
-import { metadata } from "./metadata.js";
-import { Segments } from "./segments.js";
-import { logService, segmentService } from "./services.js";
-import { getAddress, listMembers } from "./settings.js";
+import { createLog } from "./log.ts";
+import { metadata } from "./metadata.ts";
+import { Segments } from "./segments.ts";
+import { logService, segmentService } from "./services.ts";
+import { getAddress, listMembers } from "./settings.ts";
 
 const id = Number(process.argv[2]);
 const size = Number(process.argv[3] ?? 3);

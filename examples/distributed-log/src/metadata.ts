@@ -1,6 +1,6 @@
 /** The state that Raft replicates: where each segment is, and how far each consumer has read. */
 import { defineStateMachine, Rejection } from "@octopii/core";
-import type { Disk, Position, SegmentId } from "./services.js";
+import type { Disk, Position, SegmentId } from "./services.ts";
 
 interface Segment {
   readonly id: SegmentId;

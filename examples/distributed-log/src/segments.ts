@@ -4,10 +4,10 @@ import type { Node } from "@octopii/core";
 import { cborCodec, RpcError, type ServiceHandlers } from "@octopii/rpc";
 import type { IncomingOffer } from "@octopii/shipping-lane";
 import type { Walrus } from "@octopii/walrus";
-import { listReachable, peerTimeoutMs, retry, tryMembers } from "./failover.js";
-import { metadata } from "./metadata.js";
-import type { SegmentId, segmentService } from "./services.js";
-import { maxSegmentEntries } from "./settings.js";
+import { listReachable, peerTimeoutMs, retry, tryMembers } from "./failover.ts";
+import { metadata } from "./metadata.ts";
+import type { SegmentId, segmentService } from "./services.ts";
+import { maxSegmentEntries } from "./settings.ts";
 
 const copyCodec = cborCodec<{ id: SegmentId; payloads: Uint8Array[] }>();
 

@@ -1,7 +1,7 @@
 /** Runs three nodes, each in its own process: `pnpm start`. */
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { createCertificates } from "./certificates.js";
+import { createCertificates } from "./certificates.ts";
 
 await createCertificates("certificates");
 

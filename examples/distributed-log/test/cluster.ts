@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { connect } from "@octopii/core";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, onTestFailed, onTestFinished } from "vitest";
-import { createCertificates } from "../src/certificates.js";
+import { createCertificates } from "../src/certificates.ts";
 
 const resolve = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 

@@ -8,9 +8,9 @@ import type { IncomingOffer } from "@octopii/shipping-lane";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { openWalrus } from "@octopii/walrus";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { metadata } from "../src/metadata.js";
-import { Segments } from "../src/segments.js";
-import { segmentService } from "../src/services.js";
+import { metadata } from "../src/metadata.ts";
+import { Segments } from "../src/segments.ts";
+import { segmentService } from "../src/services.ts";
 
 const id = { partition: "orders", number: 0 };
 const next = { partition: "orders", number: 1 };

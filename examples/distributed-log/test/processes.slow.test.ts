@@ -2,11 +2,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, isRetryable } from "@octopii/core";
 import { createServiceClient } from "@octopii/rpc";
 import { expect, it, onTestFinished } from "vitest";
-import { retry } from "../src/failover.js";
-import { metadata } from "../src/metadata.js";
-import { logService, type Position, segmentService } from "../src/services.js";
-import { maxSegmentEntries } from "../src/settings.js";
-import { eventually, startCluster } from "./cluster.js";
+import { retry } from "../src/failover.ts";
+import { metadata } from "../src/metadata.ts";
+import { logService, type Position, segmentService } from "../src/services.ts";
+import { maxSegmentEntries } from "../src/settings.ts";
+import { eventually, startCluster } from "./cluster.ts";
 
 const timeout = 300_000;
 const patiently = { timeoutMs: 60_000 };

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { createWorkspace, eventually } from "./cluster.js";
+import { createWorkspace, eventually } from "./cluster.ts";
 
 // Windows has no SIGTERM for the command to forward.
 it.skipIf(process.platform === "win32")(

@@ -5,8 +5,8 @@ import { identifyByName, loadDevCertificates } from "@octopii/certificates";
 import { createRpc, createServiceClient, isRpcError } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { createQuicTransport } from "@octopii/transport-quic";
-import { artifacts } from "./artifacts.js";
-import { openStore } from "./store.js";
+import { artifacts } from "./artifacts.ts";
+import { openStore } from "./store.ts";
 
 const credentials = await loadDevCertificates();
 const createTransport = () => createQuicTransport({ credentials, identify: identifyByName() });

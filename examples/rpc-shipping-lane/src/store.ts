@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { Transport } from "@octopii/interfaces";
 import { createRpc, RpcError, registerService } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
-import { artifacts } from "./artifacts.js";
+import { artifacts } from "./artifacts.ts";
 
 /** Serves the files of a directory. @returns The store's address and a function to close it. */
 export async function openStore(transport: Transport, directory: string) {

@@ -1,5 +1,5 @@
 import { connect, isRpcError } from "@octopii/rpc";
-import { address, greeter } from "./greeter.js";
+import { address, greeter } from "./greeter.ts";
 
 const client = await connect(greeter, { addresses: [address], dev: true });
 console.log(await client.greet({ name: process.argv[2] ?? "Ada" }));

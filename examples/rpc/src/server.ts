@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises";
 import { type ServiceHandlers, serve } from "@octopii/rpc";
-import { address, greeter } from "./greeter.js";
+import { address, greeter } from "./greeter.ts";
 
 const handlers: ServiceHandlers<typeof greeter> = {
   // `peer` comes from the caller's certificate, so it cannot be forged.

@@ -1,11 +1,11 @@
 import { createRuntime, defineWorkerTask, isRuntimeError } from "@octopii/runtime";
 
 const primes = new URL("./primes.js", import.meta.url);
-const countPrimes = defineWorkerTask<typeof import("./primes.js").countPrimes>(
+const countPrimes = defineWorkerTask<typeof import("./primes.ts").countPrimes>(
   primes,
   "countPrimes",
 );
-const spin = defineWorkerTask<typeof import("./primes.js").spin>(primes, "spin");
+const spin = defineWorkerTask<typeof import("./primes.ts").spin>(primes, "spin");
 
 const runtime = createRuntime(
   { workers: 2, maxQueuedRuns: 8 },

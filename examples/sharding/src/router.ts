@@ -1,6 +1,6 @@
 import type { Store } from "@octopii/store";
-import { type directory, tenantName } from "./directory.js";
-import type { shop } from "./shop.js";
+import { type directory, tenantName } from "./directory.ts";
+import type { shop } from "./shop.ts";
 
 type Shop = Store<typeof shop>;
 

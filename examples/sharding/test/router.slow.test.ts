@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { connect, startNode } from "@octopii/store";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { directory } from "../src/directory.js";
-import { createRouter } from "../src/router.js";
-import { shop } from "../src/shop.js";
+import { directory } from "../src/directory.ts";
+import { createRouter } from "../src/router.ts";
+import { shop } from "../src/shop.ts";
 
 const outage = { code: expect.stringMatching(/^OCTOPII_(UNAVAILABLE|TIMEOUT)$/) };
 

@@ -11,7 +11,7 @@ import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { mount } from "hono/mount";
 import { secureHeaders } from "hono/secure-headers";
-import { shop } from "./shop.js";
+import { shop } from "./shop.ts";
 
 const tuning = { shippingLane: { maxBytesPerSecond: 2_000_000 } }; // So that you can watch a copy.
 const node = createNode({ ...readEnvironment(), tuning }, { stateMachine: shop.create() });

@@ -11,7 +11,7 @@ import {
   type Shop,
   startShop,
   waitLimit,
-} from "./start-shop.js";
+} from "./start-shop.ts";
 
 let shop: Shop;
 beforeAll(async () => {

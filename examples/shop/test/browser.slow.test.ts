@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { delimiter, join } from "node:path";
 import { chromium, type Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
-import { example, postOrder, readPage, startShop, waitLimit } from "./start-shop.js";
+import { example, postOrder, readPage, startShop, waitLimit } from "./start-shop.ts";
 
 const cache = join(example, "../../.cache");
 const executablePath = [...(process.env.PATH ?? "").split(delimiter), join(cache, "tools/bin")]

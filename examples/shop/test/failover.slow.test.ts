@@ -11,7 +11,7 @@ import {
   readPage,
   startShop,
   waitLimit,
-} from "./start-shop.js";
+} from "./start-shop.ts";
 
 const killCount = 4;
 const firstOrderCount = 3;

@@ -1,7 +1,7 @@
 import { type ClusterRunResult, simulate } from "@octopii/simulator";
 import { expect, it } from "vitest";
-import { FaultySeats, Seats } from "../src/seats.js";
-import { workload } from "../src/workload.js";
+import { FaultySeats, Seats } from "../src/seats.ts";
+import { workload } from "../src/workload.ts";
 
 /** Frequent faults and snapshots, so that a few seeds are enough. */
 const plan = { meanMsBetweenFaults: 200, tuning: { snapshotThreshold: 3 } };

@@ -1,7 +1,7 @@
 import { toEventStream } from "@octopii/http";
 import type { Store } from "@octopii/store";
 import { type Context, Hono } from "hono";
-import type { store } from "./store.js";
+import type { store } from "./store.ts";
 
 /** A request that is repeated with the same key, on any node, takes effect once. */
 const once = (c: Context) => ({ idempotencyKey: c.req.header("Idempotency-Key") });

@@ -4,9 +4,9 @@ import { createHttpHandler, serveHttp, toErrorResponse } from "@octopii/http";
 import { closeOnSignal, createLogger, startNode } from "@octopii/store";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
-import { createApi } from "./api.js";
-import { readRelease } from "./release.js";
-import { store } from "./store.js";
+import { createApi } from "./api.ts";
+import { readRelease } from "./release.ts";
+import { store } from "./store.ts";
 
 const logger = createLogger(); // obeys OCTOPII_LOG_JSON and OCTOPII_LOG_LEVEL, as the node does
 

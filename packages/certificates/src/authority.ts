@@ -2,10 +2,10 @@ import { createPrivateKey } from "node:crypto";
 import { checkArgument, checkDependencies, isObject, resolveOptions, rule } from "@octopii/common";
 import type { Clock, Random } from "@octopii/interfaces";
 import { systemClock, systemRandom } from "@octopii/system";
-import { type CertificateInfo, parseCertificate, readCertificate } from "./certificate-info.js";
-import { invalidError, unreadableError } from "./errors.js";
-import { type CertificateRequest, type IssuedCertificate, issue } from "./io/issue.js";
-import type { CertificateSubject } from "./names.js";
+import { type CertificateInfo, parseCertificate, readCertificate } from "./certificate-info.ts";
+import { invalidError, unreadableError } from "./errors.ts";
+import { type CertificateRequest, type IssuedCertificate, issue } from "./io/issue.ts";
+import type { CertificateSubject } from "./names.ts";
 import {
   type AuthorityOptions,
   authorityTable,
@@ -13,7 +13,7 @@ import {
   clientTable,
   type NodeCertificateOptions,
   nodeTable,
-} from "./options.js";
+} from "./options.ts";
 
 const anAuthority = rule("an object with the PEM strings certificate and privateKey", (value) => {
   if (!isObject(value)) return false;

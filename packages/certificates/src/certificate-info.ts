@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
 import { findPemCertificates } from "@octopii/common";
 import type { ClientRole, NodeId } from "@octopii/interfaces";
-import { unreadableError } from "./errors.js";
-import { parseValidity } from "./io/issue.js";
-import { type CertificateSubject, isName, parseSubject } from "./names.js";
+import { unreadableError } from "./errors.ts";
+import { parseValidity } from "./io/issue.ts";
+import { type CertificateSubject, isName, parseSubject } from "./names.ts";
 
 /** The parsed fields of a certificate. */
 export interface CertificateInfo {

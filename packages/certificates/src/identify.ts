@@ -1,7 +1,7 @@
 import { anObject, arrayOf, aString, checkArgument, checkOptions, oneOf } from "@octopii/common";
 import type { Identification, Identify, PeerIdentity } from "@octopii/interfaces";
-import { type CertificateInfo, readCertificate } from "./certificate-info.js";
-import { isClusterName } from "./names.js";
+import { type CertificateInfo, readCertificate } from "./certificate-info.ts";
+import { isClusterName } from "./names.ts";
 
 /** Options of {@link identifyForCluster}. */
 export interface IdentifyOptions {

@@ -5,19 +5,19 @@
  * @packageDocumentation
  */
 
-export { createAuthority, issueClientCertificate, issueNodeCertificate } from "./authority.js";
+export { createAuthority, issueClientCertificate, issueNodeCertificate } from "./authority.ts";
 export {
   type CertificateFiles,
   readCertificateDirectory,
   readCertificateFiles,
   selectCertificateFiles,
-} from "./certificate-directory.js";
-export { type CertificateInfo, readCertificate } from "./certificate-info.js";
-export { CertificatesError, isCertificatesError } from "./errors.js";
-export { identifyByName, identifyForCluster } from "./identify.js";
-export { loadDevCertificates } from "./io/certificate-files.js";
-export type { IssuedCertificate } from "./io/issue.js";
-export { nodeServerName } from "./names.js";
-export { watchCertificates, withCertificateReload } from "./reload-certificates.js";
-export { type ClusterSecret, createSecret, loadSecret } from "./secret.js";
-export { checkValidity, type ValidityReport } from "./validity.js";
+} from "./certificate-directory.ts";
+export { type CertificateInfo, readCertificate } from "./certificate-info.ts";
+export { CertificatesError, isCertificatesError } from "./errors.ts";
+export { identifyByName, identifyForCluster } from "./identify.ts";
+export { loadDevCertificates } from "./io/certificate-files.ts";
+export type { IssuedCertificate } from "./io/issue.ts";
+export { nodeServerName } from "./names.ts";
+export { watchCertificates, withCertificateReload } from "./reload-certificates.ts";
+export { type ClusterSecret, createSecret, loadSecret } from "./secret.ts";
+export { checkValidity, type ValidityReport } from "./validity.ts";

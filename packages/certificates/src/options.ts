@@ -1,6 +1,6 @@
 import { integer, positive, rule } from "@octopii/common";
 import type { ClientRole, OptionTable } from "@octopii/interfaces";
-import { isClientRole, isClusterName, isName } from "./names.js";
+import { isClientRole, isClusterName, isName } from "./names.ts";
 
 /** Options of {@link createAuthority}. */
 export interface AuthorityOptions {

@@ -23,7 +23,7 @@ import {
   readCertificateDirectory,
   readCertificateFiles,
   selectCertificateFiles,
-} from "./certificate-directory.js";
+} from "./certificate-directory.ts";
 
 /** Options of {@link watchCertificates} and {@link withCertificateReload}. */
 export interface ReloadOptions extends ReadCertificatesOptions {

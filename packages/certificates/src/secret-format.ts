@@ -1,8 +1,8 @@
 import { createPrivateKey, hash, X509Certificate } from "node:crypto";
 import { secretPrefix } from "@octopii/common";
-import { parseCertificate } from "./certificate-info.js";
-import { type CertificatesError, unreadableError } from "./errors.js";
-import type { IssuedCertificate } from "./io/issue.js";
+import { parseCertificate } from "./certificate-info.ts";
+import { type CertificatesError, unreadableError } from "./errors.ts";
+import type { IssuedCertificate } from "./io/issue.ts";
 
 /** The contents of a secret, as PEM. */
 export interface SecretContents {

@@ -1,7 +1,7 @@
 import { aClock, checkArgument, checkOptions, getExpiringMs, rule } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
-import { type CertificateInfo, readCertificate } from "./certificate-info.js";
+import { type CertificateInfo, readCertificate } from "./certificate-info.ts";
 
 const aCertificate = rule(
   "PEM text, DER bytes or the result of readCertificate()",

@@ -5,7 +5,7 @@ import {
   identifyByName,
   identifyForCluster,
   issueNodeCertificate,
-} from "../src/index.js";
+} from "../src/index.ts";
 
 /** Passes a value that the types forbid. */
 const wrong = (value: unknown): never => value as never;

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { checkValidity, loadDevCertificates, readCertificateDirectory } from "../src/index.js";
+import { checkValidity, loadDevCertificates, readCertificateDirectory } from "../src/index.ts";
 
 /** Creates a directory in which each file contains its own name. */
 function createDirectory(...files: string[]): string {

@@ -12,8 +12,8 @@ import {
   issueNodeCertificate,
   nodeServerName,
   readCertificate,
-} from "../src/index.js";
-import { formatSubject, isClusterName, isName, parseSubject } from "../src/names.js";
+} from "../src/index.ts";
+import { formatSubject, isClusterName, isName, parseSubject } from "../src/names.ts";
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;

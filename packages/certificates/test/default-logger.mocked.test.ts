@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { watchCertificates } from "../src/reload-certificates.js";
+import { watchCertificates } from "../src/reload-certificates.ts";
 
 it("prints a failed reload to stderr by default", async () => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);

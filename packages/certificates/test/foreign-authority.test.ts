@@ -2,7 +2,7 @@ import "reflect-metadata";
 import { KeyObject, webcrypto, X509Certificate } from "node:crypto";
 import * as x509 from "@peculiar/x509";
 import { expect, it } from "vitest";
-import { issueNodeCertificate } from "../src/index.js";
+import { issueNodeCertificate } from "../src/index.ts";
 
 const node = { cluster: "shop", nodeId: 1, name: "node-1" };
 

@@ -5,7 +5,7 @@ import {
   identifyByName,
   issueClientCertificate,
   issueNodeCertificate,
-} from "../src/index.js";
+} from "../src/index.ts";
 
 const authority = await createAuthority({ cluster: "reef" });
 const der = ({ certificate }: { readonly certificate: string }) =>

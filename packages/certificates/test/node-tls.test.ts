@@ -9,7 +9,7 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
   nodeServerName,
-} from "../src/index.js";
+} from "../src/index.ts";
 
 interface Outcome {
   readonly server: string | null;

@@ -1,6 +1,6 @@
 import type { RotatingTransport } from "@octopii/interfaces";
 import { expect, it, vi } from "vitest";
-import { withCertificateReload } from "../src/reload-certificates.js";
+import { withCertificateReload } from "../src/reload-certificates.ts";
 
 it("forwards resolve(), so that a name still stands for several servers", async () => {
   const records = ["10.0.0.1:1", "10.0.0.2:1"];

@@ -13,7 +13,7 @@ import {
   loadSecret,
   readCertificate,
   readCertificateDirectory,
-} from "../src/index.js";
+} from "../src/index.ts";
 
 const cluster = "shop";
 const text = await createSecret({ cluster });

@@ -5,71 +5,71 @@
  * @packageDocumentation
  */
 
-export { writeFile } from "./client/write-backup.js";
-export { isMatching } from "./cluster/leadership/choose-leaders.js";
-export { callByName, listHandlers } from "./machines/typed/call-by-name.js";
-export { decodeTypedState } from "./machines/typed/decode-typed-state.js";
-export type { MessageTap } from "./network/network-faults.js";
-export { createEmbeddedNode } from "./node/create-node.js";
-export type { EmbeddedNode } from "./node/node.js";
-export type { EmbeddedNodeDependencies } from "./options/dependencies.js";
-export { nodeOptionNames } from "./options/resolve-options.js";
-export { rethrowQueryError } from "./protocol/encode-rejection.js";
-export { isCallErrorCode, toCallerError } from "./protocol/error-mapping.js";
-export { type FileContent, type FileRecord, getStageIndex } from "./protocol/file-entry.js";
-export { historyMethod } from "./protocol/methods.js";
-export { RetryState } from "./protocol/retry.js";
-export type { Session } from "./protocol/session.js";
-export { createStoredCodec } from "./protocol/stored-codec.js";
-export type { LogEntry } from "./replication/log-entries.js";
+export { writeFile } from "./client/write-backup.ts";
+export { isMatching } from "./cluster/leadership/choose-leaders.ts";
+export { callByName, listHandlers } from "./machines/typed/call-by-name.ts";
+export { decodeTypedState } from "./machines/typed/decode-typed-state.ts";
+export type { MessageTap } from "./network/network-faults.ts";
+export { createEmbeddedNode } from "./node/create-node.ts";
+export type { EmbeddedNode } from "./node/node.ts";
+export type { EmbeddedNodeDependencies } from "./options/dependencies.ts";
+export { nodeOptionNames } from "./options/resolve-options.ts";
+export { rethrowQueryError } from "./protocol/encode-rejection.ts";
+export { isCallErrorCode, toCallerError } from "./protocol/error-mapping.ts";
+export { type FileContent, type FileRecord, getStageIndex } from "./protocol/file-entry.ts";
+export { historyMethod } from "./protocol/methods.ts";
+export { RetryState } from "./protocol/retry.ts";
+export type { Session } from "./protocol/session.ts";
+export { createStoredCodec } from "./protocol/stored-codec.ts";
+export type { LogEntry } from "./replication/log-entries.ts";
 export {
   describeFiles,
   encodeFiles,
   LostFileError,
   splitFile,
-} from "./storage/backup/backup-files.js";
-export { BackupReplica, type ReplicaSource } from "./storage/backup/backup-replica.js";
+} from "./storage/backup/backup-files.ts";
+export { BackupReplica, type ReplicaSource } from "./storage/backup/backup-replica.ts";
 export {
   beginRestore,
   countBackupFiles,
   readBackupState,
-} from "./storage/backup/restore-backup.js";
-export type { StorageDependencies } from "./storage/directory/recover-cluster.js";
+} from "./storage/backup/restore-backup.ts";
+export type { StorageDependencies } from "./storage/directory/recover-cluster.ts";
 export type {
   BackupFiles,
   BackupInfo,
   BackupMoment,
   BackupProgress,
   DisplacedHistory,
-} from "./types/backup.js";
+} from "./types/backup.ts";
 export type {
   BackedUpNode,
   BackupExtension,
   ConfiguredBackup,
   RunningBackup,
-} from "./types/backup-extension.js";
-export { type CoreError, configurationError } from "./types/errors.js";
+} from "./types/backup-extension.ts";
+export { type CoreError, configurationError } from "./types/errors.ts";
 export {
   type ExecutorHooks,
   type ExecutorHost,
   executorKey,
   getExecutorHooks,
-} from "./types/executor-hooks.js";
-export type { FileInfo } from "./types/files.js";
-export type { NodeTuning, TransportOptions } from "./types/node-options.js";
+} from "./types/executor-hooks.ts";
+export type { FileInfo } from "./types/files.ts";
+export type { NodeTuning, TransportOptions } from "./types/node-options.ts";
 export type {
   Rollout,
   RolloutController,
   StepContext,
   StoredVersion,
   VoterCode,
-} from "./types/rollout.js";
-export type { EmbeddedStateMachine, StateIntegrity } from "./types/state-machine.js";
-export { listBatchProblems } from "./types/state-machine.js";
+} from "./types/rollout.ts";
+export type { EmbeddedStateMachine, StateIntegrity } from "./types/state-machine.ts";
+export { listBatchProblems } from "./types/state-machine.ts";
 export type {
   Instrumentation,
   MemberStatus,
   MetricSample,
   NodeStatus,
   PeerProgress,
-} from "./types/status.js";
+} from "./types/status.ts";

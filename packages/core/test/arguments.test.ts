@@ -6,7 +6,7 @@ import {
   createNode,
   keyValueClient,
   keyValueStore,
-} from "../src/index.js";
+} from "../src/index.ts";
 
 const bytes = new Uint8Array(1);
 const transport = createMemoryTransport(createMemoryNetwork(createManualTime().scheduler), {

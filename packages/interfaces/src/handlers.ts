@@ -1,4 +1,4 @@
-import type { StandardSchema } from "./standard-schema.js";
+import type { StandardSchema } from "./standard-schema.ts";
 
 /**
  * Who may call a command: clients with at least the role `read-write` or `admin`, or no client. An

@@ -8,7 +8,7 @@ export type {
   DuplexListenOptions,
   DuplexTransport,
   NodeDuplex,
-} from "./duplex-transport.js";
+} from "./duplex-transport.ts";
 export type {
   CodedError,
   CodedErrorClass,
@@ -16,7 +16,7 @@ export type {
   CodedErrorOptions,
   InvalidOption,
   Outcome,
-} from "./errors.js";
+} from "./errors.ts";
 export type {
   File,
   FileAttributes,
@@ -24,14 +24,14 @@ export type {
   FileStats,
   FileSystem,
   OpenOptions,
-} from "./file-system.js";
-export type { Access, AsSchema, Handlers, InputOf, OutputOf, ReturnOf } from "./handlers.js";
-export type { NodeId } from "./node-id.js";
-export type { Counter, Gauge, Histogram, Logger, MetricLabels, Metrics } from "./observability.js";
-export type { OptionTable, Rule, Rules } from "./option-rules.js";
-export type { Random } from "./random.js";
-export type { SchemaIssue, StandardSchema } from "./standard-schema.js";
-export type { Clock, Scheduler, Timer } from "./time.js";
+} from "./file-system.ts";
+export type { Access, AsSchema, Handlers, InputOf, OutputOf, ReturnOf } from "./handlers.ts";
+export type { NodeId } from "./node-id.ts";
+export type { Counter, Gauge, Histogram, Logger, MetricLabels, Metrics } from "./observability.ts";
+export type { OptionTable, Rule, Rules } from "./option-rules.ts";
+export type { Random } from "./random.ts";
+export type { SchemaIssue, StandardSchema } from "./standard-schema.ts";
+export type { Clock, Scheduler, Timer } from "./time.ts";
 export type {
   ClientRole,
   Connection,
@@ -52,12 +52,12 @@ export type {
   Transport,
   TransportError,
   TransportErrorCode,
-} from "./transport.js";
+} from "./transport.ts";
 export type {
   ResolvedHost,
   ResolveHost,
   TlsTransportConfig,
   TlsTransportOptions,
   TransportDependencies,
-} from "./transport-options.js";
-export type { BatchOperation, IndexRange, Payload, WriteAheadLog } from "./write-ahead-log.js";
+} from "./transport-options.ts";
+export type { BatchOperation, IndexRange, Payload, WriteAheadLog } from "./write-ahead-log.ts";

@@ -1,7 +1,7 @@
-import type { Logger } from "./observability.js";
-import type { Random } from "./random.js";
-import type { Clock, Scheduler } from "./time.js";
-import type { Identify, TlsCredentials } from "./transport.js";
+import type { Logger } from "./observability.ts";
+import type { Random } from "./random.ts";
+import type { Clock, Scheduler } from "./time.ts";
+import type { Identify, TlsCredentials } from "./transport.ts";
 
 /**
  * The options that the QUIC and TCP transports share, with the same meaning and defaults. An option

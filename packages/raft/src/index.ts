@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 
-export type { DecodeOutcome } from "./configuration/bytes.js";
+export type { DecodeOutcome } from "./configuration/bytes.ts";
 export {
   type Configuration,
   type ConfigurationChange,
@@ -13,9 +13,9 @@ export {
   emptyConfiguration,
   encodeConfiguration,
   listMembers,
-} from "./configuration/index.js";
-export type { RaftStatus } from "./core/input-output.js";
-export { isRaftError, RaftError, type RaftErrorCode } from "./errors.js";
+} from "./configuration/index.ts";
+export type { RaftStatus } from "./core/input-output.ts";
+export { isRaftError, RaftError, type RaftErrorCode } from "./errors.ts";
 export type {
   LogStorage,
   PeerNetwork,
@@ -27,20 +27,20 @@ export type {
   SnapshotWriter,
   StateMachine,
   StoredLog,
-} from "./interfaces.js";
-export type { AppendEntries, InstallSnapshot, Message } from "./messages.js";
-export type { ReadOptions } from "./node/calls/waiter.js";
+} from "./interfaces.ts";
+export type { AppendEntries, InstallSnapshot, Message } from "./messages.ts";
+export type { ReadOptions } from "./node/calls/waiter.ts";
 export type {
   RaftNodeDependencies,
   RaftNodeEvent,
   RaftNodeIdentity,
-} from "./node/node-dependencies.js";
-export { type RaftNodeOptions, raftDefaults } from "./node/node-options.js";
-export { openRaftNode } from "./node/open-raft-node.js";
-export type { RaftNode } from "./node/raft-node.js";
-export { type GroupRecoveryInfo, inspectGroup, recoverGroup } from "./node/recover-group.js";
-export { createRaftMetrics, type RaftMetrics } from "./observability/metrics.js";
-export type { TraceEvent } from "./trace.js";
+} from "./node/node-dependencies.ts";
+export { type RaftNodeOptions, raftDefaults } from "./node/node-options.ts";
+export { openRaftNode } from "./node/open-raft-node.ts";
+export type { RaftNode } from "./node/raft-node.ts";
+export { type GroupRecoveryInfo, inspectGroup, recoverGroup } from "./node/recover-group.ts";
+export { createRaftMetrics, type RaftMetrics } from "./observability/metrics.ts";
+export type { TraceEvent } from "./trace.ts";
 export type {
   Commit,
   Entry,
@@ -52,5 +52,5 @@ export type {
   SnapshotMetadata,
   Term,
   TermRun,
-} from "./types.js";
-export { decodeMessages, encodeMessages } from "./wire/message-codec.js";
+} from "./types.ts";
+export { decodeMessages, encodeMessages } from "./wire/message-codec.ts";

@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Index } from "./types.js";
+import type { Index } from "./types.ts";
 
 /** The state of a vote. `won` and `lost` are final; `pending` needs more responses. */
 export type VoteResult = "won" | "lost" | "pending";

@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Configuration, ConfigurationChange } from "./configuration/index.js";
-import type { ChangeRejection, PeerProgress } from "./core/input-output.js";
-import type { Message, PreVote, ProposalRejection, RequestVote } from "./messages.js";
+import type { Configuration, ConfigurationChange } from "./configuration/index.ts";
+import type { ChangeRejection, PeerProgress } from "./core/input-output.ts";
+import type { Message, PreVote, ProposalRejection, RequestVote } from "./messages.ts";
 import type {
   Entry,
   HardState,
@@ -11,7 +11,7 @@ import type {
   StallingPart,
   Term,
   TermRun,
-} from "./types.js";
+} from "./types.ts";
 
 /** Why a message from a peer had no effect. */
 export type DropReason =

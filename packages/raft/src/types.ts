@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Configuration } from "./configuration/configuration.js";
+import type { Configuration } from "./configuration/configuration.ts";
 
 /** Raft's logical clock: a safe integer, 0 before the first election. Source: Raft §5.1. */
 export type Term = number;

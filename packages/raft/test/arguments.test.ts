@@ -5,7 +5,7 @@ import {
   inspectGroup,
   listMembers,
   openRaftNode,
-} from "../src/index.js";
+} from "../src/index.ts";
 
 const identity = { id: 1, initialConfiguration: emptyConfiguration };
 

@@ -1,5 +1,5 @@
 import type { Connection, PeerIdentity } from "@octopii/interfaces";
-import type { RpcMetadata } from "./frames/metadata.js";
+import type { RpcMetadata } from "./frames/metadata.ts";
 
 /** Describes the call that a handler is serving. */
 export interface RpcContext {

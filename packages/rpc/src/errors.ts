@@ -1,5 +1,5 @@
 import type { CodedError, Outcome } from "@octopii/interfaces";
-import type { RpcStatus } from "./status.js";
+import type { RpcStatus } from "./status.ts";
 
 /** The code of an {@link RpcError}: its status with the prefix `OCTOPII_RPC_`. */
 export type RpcErrorCode = `OCTOPII_RPC_${RpcStatus}`;

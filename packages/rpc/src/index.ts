@@ -6,13 +6,13 @@
  */
 
 export type { StandardSchema } from "@octopii/interfaces";
-export { type CborCodec, cborCodec } from "./codecs/cbor-codec.js";
-export { bytesCodec, type Codec, textCodec, voidCodec } from "./codecs/codec.js";
-export type { CallOptions, CallTarget, NotifyOptions, RpcClient } from "./connection/client.js";
-export type { RpcContext } from "./context.js";
-export { isRpcError, RpcError, type RpcErrorCode } from "./errors.js";
-export { rpcStreamCodes } from "./frames/frame-format.js";
-export type { RpcMetadata } from "./frames/metadata.js";
+export { type CborCodec, cborCodec } from "./codecs/cbor-codec.ts";
+export { bytesCodec, type Codec, textCodec, voidCodec } from "./codecs/codec.ts";
+export type { CallOptions, CallTarget, NotifyOptions, RpcClient } from "./connection/client.ts";
+export type { RpcContext } from "./context.ts";
+export { isRpcError, RpcError, type RpcErrorCode } from "./errors.ts";
+export { rpcStreamCodes } from "./frames/frame-format.ts";
+export type { RpcMetadata } from "./frames/metadata.ts";
 export {
   defineMethod,
   defineOneWay,
@@ -20,17 +20,17 @@ export {
   type Method,
   type OneWayMethod,
   type StreamMethod,
-} from "./method.js";
-export { type RpcOptions, rpcDefaults } from "./options.js";
+} from "./method.ts";
+export { type RpcOptions, rpcDefaults } from "./options.ts";
 export {
   createRouter,
   type OneWayHandler,
   type RpcHandler,
   type RpcRouter,
   type StreamRoute,
-} from "./router.js";
-export { createRpc, type Rpc } from "./rpc.js";
-export { type ConnectedClient, type ConnectOptions, connect } from "./service/connect.js";
+} from "./router.ts";
+export { createRpc, type Rpc } from "./rpc.ts";
+export { type ConnectedClient, type ConnectOptions, connect } from "./service/connect.ts";
 export {
   bidiStream,
   clientStream,
@@ -40,10 +40,10 @@ export {
   type ServiceMethod,
   serverStream,
   unary,
-} from "./service/define-service.js";
-export type { Interceptor } from "./service/interceptor.js";
-export { registerService, type ServiceHandlers } from "./service/register-service.js";
-export { type ServeOptions, type ServiceServer, serve } from "./service/serve.js";
-export { createServiceClient, type ServiceClient } from "./service/service-client.js";
-export type { RpcStats } from "./stats.js";
-export type { RpcStatus } from "./status.js";
+} from "./service/define-service.ts";
+export type { Interceptor } from "./service/interceptor.ts";
+export { registerService, type ServiceHandlers } from "./service/register-service.ts";
+export { type ServeOptions, type ServiceServer, serve } from "./service/serve.ts";
+export { createServiceClient, type ServiceClient } from "./service/service-client.ts";
+export type { RpcStats } from "./stats.ts";
+export type { RpcStatus } from "./status.ts";

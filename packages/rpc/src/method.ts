@@ -9,7 +9,7 @@ import {
   withMethods,
 } from "@octopii/common";
 import type { Rule } from "@octopii/interfaces";
-import type { Codec } from "./codecs/codec.js";
+import type { Codec } from "./codecs/codec.ts";
 
 export const aCodec: Rule = withMethods("a codec", "encode", "decode");
 

@@ -5,7 +5,7 @@ import {
   type OptionTable,
   OptionValidator,
 } from "@octopii/common";
-import { cborLimitRules, defaultCborDepth, defaultMaxItems } from "./codecs/cbor-codec.js";
+import { cborLimitRules, defaultCborDepth, defaultMaxItems } from "./codecs/cbor-codec.ts";
 
 /** Options of `createRpc`. Every limit is finite, and `undefined` selects the default. */
 export interface RpcOptions {

@@ -12,20 +12,20 @@ import {
 } from "@octopii/common";
 import type { Clock, Connection, Logger, Scheduler, Stream } from "@octopii/interfaces";
 import { createDefaultLogger, systemClock, systemScheduler } from "@octopii/system";
-import { setCodecLimits } from "./codecs/service-codec.js";
+import { setCodecLimits } from "./codecs/service-codec.ts";
 import {
   type CloseOptions,
   ConnectionClient,
   closeRules,
   getCloseDeadline,
   type RpcClient,
-} from "./connection/client.js";
-import { rejectStream } from "./connection/frame-stream.js";
-import { RpcServer } from "./connection/server.js";
-import { rpcStreamCodes } from "./frames/frame-format.js";
-import { type RpcOptions, resolveRpcOptions } from "./options.js";
-import { createRouter, type RpcRouter } from "./router.js";
-import { createCounters, type RpcStats } from "./stats.js";
+} from "./connection/client.ts";
+import { rejectStream } from "./connection/frame-stream.ts";
+import { RpcServer } from "./connection/server.ts";
+import { rpcStreamCodes } from "./frames/frame-format.ts";
+import { type RpcOptions, resolveRpcOptions } from "./options.ts";
+import { createRouter, type RpcRouter } from "./router.ts";
+import { createCounters, type RpcStats } from "./stats.ts";
 
 /** The dependencies of an RPC endpoint. */
 export interface RpcDependencies {

@@ -6,8 +6,8 @@ import {
   defineMethod,
   defineOneWay,
   textCodec,
-} from "../src/index.js";
-import { bytesMethod } from "./support/bytes-method.js";
+} from "../src/index.ts";
+import { bytesMethod } from "./support/bytes-method.ts";
 
 const client = () =>
   createRpc().client(wrong({ openStream: () => null, closed: new Promise(() => undefined) }));

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { expect, it } from "vitest";
-import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
-import { bytes, createHarness } from "./support/harness.js";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.ts";
+import { bytes, createHarness } from "./support/harness.ts";
 
 it("starts each handler in a clean async context, which lasts across awaits", async () => {
   const storage = new AsyncLocalStorage<unknown>();

@@ -1,6 +1,6 @@
 import { markAllocating } from "@octopii/common";
 import { describe, expect, it } from "vitest";
-import { rpcProtocol } from "../src/frames/frame-format.js";
+import { rpcProtocol } from "../src/frames/frame-format.ts";
 import {
   bytesCodec,
   cborCodec,
@@ -11,10 +11,10 @@ import {
   RpcError,
   textCodec,
   voidCodec,
-} from "../src/index.js";
-import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
-import { bytes, createHarness, rejection, text } from "./support/harness.js";
-import { ManualTime } from "./support/manual-time.js";
+} from "../src/index.ts";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.ts";
+import { bytes, createHarness, rejection, text } from "./support/harness.ts";
+import { ManualTime } from "./support/manual-time.ts";
 
 describe("calls", () => {
   it("returns the response of synchronous and asynchronous handlers", async () => {

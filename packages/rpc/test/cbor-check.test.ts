@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { cborCodec } from "../src/index.js";
+import { cborCodec } from "../src/index.ts";
 
 const roundTrip = (value: unknown, check: (value: unknown) => unknown): unknown =>
   cborCodec({ check }).decode(cborCodec().encode(value));

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { cborCodec } from "../src/index.js";
+import { cborCodec } from "../src/index.ts";
 
 const codec = cborCodec<unknown>();
 const decode = (digits: string) => codec.decode(Buffer.from(digits.replaceAll(" ", ""), "hex"));

@@ -2,7 +2,7 @@ import { parse } from "node:querystring";
 import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { cborCodec, isRpcError, textCodec } from "../src/index.js";
+import { cborCodec, isRpcError, textCodec } from "../src/index.ts";
 
 const codec = cborCodec<unknown>();
 const hex = (digits: string) => new Uint8Array(Buffer.from(digits.replaceAll(" ", ""), "hex"));

@@ -1,7 +1,7 @@
 import { type DeadlineEntry, DeadlineQueue } from "@octopii/common";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ManualTime } from "./support/manual-time.js";
+import { ManualTime } from "./support/manual-time.ts";
 
 class Entry implements DeadlineEntry {
   readonly deadline: number;

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createRpc } from "../src/index.js";
-import { bytesOneWay } from "./support/bytes-method.js";
-import { createConnectionPair } from "./support/fake-connection.js";
-import { ManualTime } from "./support/manual-time.js";
+import { createRpc } from "../src/index.ts";
+import { bytesOneWay } from "./support/bytes-method.ts";
+import { createConnectionPair } from "./support/fake-connection.ts";
+import { ManualTime } from "./support/manual-time.ts";
 
 it("prints a failed one-way handler to stderr by default", async () => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { decodeErrorBody, encodeErrorBody } from "../src/frames/error-body.js";
-import { isRpcError, RpcError, rpcDefaults } from "../src/index.js";
-import { resolveRpcOptions } from "../src/options.js";
-import { rpcStatusNumbers, statusFromNumber } from "../src/status.js";
+import { decodeErrorBody, encodeErrorBody } from "../src/frames/error-body.ts";
+import { isRpcError, RpcError, rpcDefaults } from "../src/index.ts";
+import { resolveRpcOptions } from "../src/options.ts";
+import { rpcStatusNumbers, statusFromNumber } from "../src/status.ts";
 
 describe("RpcError", () => {
   it("carries its status, code and outcome", () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { cborCodec, defineMethod, isRpcError, RpcError } from "../src/index.js";
-import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
-import { bytes, createHarness, rejection, text } from "./support/harness.js";
+import { cborCodec, defineMethod, isRpcError, RpcError } from "../src/index.ts";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.ts";
+import { bytes, createHarness, rejection, text } from "./support/harness.ts";
 
 const none = new Uint8Array(0);
 

@@ -1,15 +1,15 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { FrameDecoder, type FrameProblem, type FrameSink } from "../src/frames/frame-decoder.js";
+import { FrameDecoder, type FrameProblem, type FrameSink } from "../src/frames/frame-decoder.ts";
 import {
   createFrame,
   encodePrefix,
   getPrefixSize,
   type OutgoingFrame,
-} from "../src/frames/frame-encoder.js";
-import { frameTypes, rpcStreamCodes } from "../src/frames/frame-format.js";
-import { decodeMetadata, encodeMetadata } from "../src/frames/metadata.js";
-import { decodeRequestBody } from "../src/frames/request-body.js";
+} from "../src/frames/frame-encoder.ts";
+import { frameTypes, rpcStreamCodes } from "../src/frames/frame-format.ts";
+import { decodeMetadata, encodeMetadata } from "../src/frames/metadata.ts";
+import { decodeRequestBody } from "../src/frames/request-body.ts";
 
 interface Seen {
   readonly type: number;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { bytesMethod } from "./support/bytes-method.js";
-import { bytes, createHarness, rejection, text } from "./support/harness.js";
+import { bytesMethod } from "./support/bytes-method.ts";
+import { bytes, createHarness, rejection, text } from "./support/harness.ts";
 
 const none = new Uint8Array(0);
 const graceful = { timeoutMs: 1_000, waitForPeers: true };

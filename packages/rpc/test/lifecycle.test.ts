@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { createRpc, rpcStreamCodes } from "../src/index.js";
-import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
+import { createRpc, rpcStreamCodes } from "../src/index.ts";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.ts";
 import {
   bytes,
   createHarness,
@@ -9,7 +9,7 @@ import {
   openRawStream,
   rejection,
   text,
-} from "./support/harness.js";
+} from "./support/harness.ts";
 
 const none = new Uint8Array(0);
 const frame = (...body: number[]) => new Uint8Array([body.length, 0, 0, 0, ...body]);

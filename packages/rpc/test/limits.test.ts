@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { rpcStreamCodes } from "../src/index.js";
-import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
+import { rpcStreamCodes } from "../src/index.ts";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.ts";
 import {
   bytes,
   createHarness,
@@ -8,7 +8,7 @@ import {
   openRawStream,
   rejection,
   text,
-} from "./support/harness.js";
+} from "./support/harness.ts";
 
 const none = new Uint8Array(0);
 const small = { maxFrameBytes: 32_768, maxQueuedBytes: 131_072, maxInboundBytes: 32_768 };

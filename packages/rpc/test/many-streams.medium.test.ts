@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.js";
-import { defineStream } from "../src/index.js";
-import { bytesMethod } from "./support/bytes-method.js";
-import { bytes, createHarness, openRawStream } from "./support/harness.js";
-import { blobs, chat, createSource, encodeFrame, read } from "./support/streaming.js";
+import { frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.ts";
+import { defineStream } from "../src/index.ts";
+import { bytesMethod } from "./support/bytes-method.ts";
+import { bytes, createHarness, openRawStream } from "./support/harness.ts";
+import { blobs, chat, createSource, encodeFrame, read } from "./support/streaming.ts";
 
 const kib = 1_024;
 const mib = 1_024 * kib;

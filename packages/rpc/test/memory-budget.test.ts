@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { createRpc, type RpcOptions, rpcStreamCodes } from "../src/index.js";
-import { bytesMethod } from "./support/bytes-method.js";
-import { createConnectionPair } from "./support/fake-connection.js";
-import { openRawStream, rejection } from "./support/harness.js";
-import { ManualTime } from "./support/manual-time.js";
+import { createRpc, type RpcOptions, rpcStreamCodes } from "../src/index.ts";
+import { bytesMethod } from "./support/bytes-method.ts";
+import { createConnectionPair } from "./support/fake-connection.ts";
+import { openRawStream, rejection } from "./support/harness.ts";
+import { ManualTime } from "./support/manual-time.ts";
 
 const none = new Uint8Array(0);
 const maxMemoryBytes = 1_048_576;

@@ -10,9 +10,9 @@ import {
   RpcError,
   rpcStreamCodes,
   textCodec,
-} from "../src/index.js";
-import { bytesMethod } from "./support/bytes-method.js";
-import { rejection } from "./support/harness.js";
+} from "../src/index.ts";
+import { bytesMethod } from "./support/bytes-method.ts";
+import { rejection } from "./support/harness.ts";
 
 const cleanups: (() => Promise<void>)[] = [];
 afterEach(async () => {

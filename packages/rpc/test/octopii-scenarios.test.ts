@@ -1,9 +1,9 @@
 import type { Connection } from "@octopii/interfaces";
 import { createSimulation, type LinkOptions, type World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { createRpc, isRpcError, type Rpc, type RpcClient, textCodec } from "../src/index.js";
-import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
-import { rejection } from "./support/harness.js";
+import { createRpc, isRpcError, type Rpc, type RpcClient, textCodec } from "../src/index.ts";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.ts";
+import { rejection } from "./support/harness.ts";
 
 // Ports the transport and RPC tests of the Rust Octopii, at the same scale or larger, to a
 // simulated network that can drop, duplicate and delay packets.

@@ -1,11 +1,11 @@
 import { PassThrough } from "node:stream";
 import { describe, expect, it } from "vitest";
-import type { ConnectionClient } from "../src/connection/client.js";
-import { encodeCredit, frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.js";
-import { bytesCodec, defineStream, type RpcOptions } from "../src/index.js";
-import { bytesMethod } from "./support/bytes-method.js";
-import { bytes, createHarness, openRawStream } from "./support/harness.js";
-import { blobs, createSource, encodeFrame, read } from "./support/streaming.js";
+import type { ConnectionClient } from "../src/connection/client.ts";
+import { encodeCredit, frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.ts";
+import { bytesCodec, defineStream, type RpcOptions } from "../src/index.ts";
+import { bytesMethod } from "./support/bytes-method.ts";
+import { bytes, createHarness, openRawStream } from "./support/harness.ts";
+import { blobs, createSource, encodeFrame, read } from "./support/streaming.ts";
 
 const kib = 1_024;
 /** Four windows fill this limit. */

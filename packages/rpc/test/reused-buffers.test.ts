@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from "vitest";
-import { cborCodec, defineOneWay } from "../src/index.js";
-import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
-import { createHarness } from "./support/harness.js";
-import { blobs, read } from "./support/streaming.js";
+import { cborCodec, defineOneWay } from "../src/index.ts";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.ts";
+import { createHarness } from "./support/harness.ts";
+import { blobs, read } from "./support/streaming.ts";
 
 const listValues = (bytes: Uint8Array): string => [...new Set(bytes)].join();
 

@@ -2,9 +2,9 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { createRandom, createSimulation, type SeededRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { createRpc, isRpcError, type RpcClient, RpcError } from "../src/index.js";
-import { bytesMethod, bytesOneWay } from "./support/bytes-method.js";
-import { blobs } from "./support/streaming.js";
+import { createRpc, isRpcError, type RpcClient, RpcError } from "../src/index.ts";
+import { bytesMethod, bytesOneWay } from "./support/bytes-method.ts";
+import { blobs } from "./support/streaming.ts";
 
 /** Starts a server and a caller in the simulated network. */
 async function start(seed: number) {

@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { FrameDecoder } from "../src/frames/frame-decoder.js";
-import { encodeCredit, frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.js";
-import { isRpcError, rpcStreamCodes } from "../src/index.js";
-import { bytesMethod } from "./support/bytes-method.js";
-import type { FakeStream } from "./support/fake-connection.js";
-import { bytes, createHarness, openRawStream, rejection } from "./support/harness.js";
-import { blobs, chat, createSource, encodeFrame, read } from "./support/streaming.js";
+import { FrameDecoder } from "../src/frames/frame-decoder.ts";
+import { encodeCredit, frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.ts";
+import { isRpcError, rpcStreamCodes } from "../src/index.ts";
+import { bytesMethod } from "./support/bytes-method.ts";
+import type { FakeStream } from "./support/fake-connection.ts";
+import { bytes, createHarness, openRawStream, rejection } from "./support/harness.ts";
+import { blobs, chat, createSource, encodeFrame, read } from "./support/streaming.ts";
 
 const frame = (frameType: number, payload: Uint8Array, callId = 1): Uint8Array =>
   encodeFrame({ frameType, callId, payload });

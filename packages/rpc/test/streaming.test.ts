@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, expect, it } from "vitest";
-import { defineMethod, defineStream, RpcError, textCodec } from "../src/index.js";
-import { bytesMethod } from "./support/bytes-method.js";
-import { bytes, createHarness, type Harness } from "./support/harness.js";
-import { blobs, chat, createSource, read } from "./support/streaming.js";
+import { defineMethod, defineStream, RpcError, textCodec } from "../src/index.ts";
+import { bytesMethod } from "./support/bytes-method.ts";
+import { bytes, createHarness, type Harness } from "./support/harness.ts";
+import { blobs, chat, createSource, read } from "./support/streaming.ts";
 
 const feed = defineStream("feed", { request: textCodec, response: textCodec, cancelOnClose: true });
 const rest = { pendingCalls: 0, runningHandlers: 0, memoryBytes: 0, queuedBytes: 0 };

@@ -1,7 +1,7 @@
 import { runContained } from "@octopii/common";
 import { Encoder } from "cbor-x/encode";
 import { expect, it } from "vitest";
-import { cborCodec } from "../src/index.js";
+import { cborCodec } from "../src/index.ts";
 
 const codec = cborCodec();
 const value = { price: 1.5, count: 100_000 };

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { FrameDecoder } from "../src/frames/frame-decoder.js";
-import { frameTypes } from "../src/frames/frame-format.js";
-import { encodeFrame } from "./support/streaming.js";
+import { FrameDecoder } from "../src/frames/frame-decoder.ts";
+import { frameTypes } from "../src/frames/frame-format.ts";
+import { encodeFrame } from "./support/streaming.ts";
 
 /** Decodes one chunk of responses, and tries to move each body to another thread at once. */
 function transferEach(sizes: readonly number[]): (number | "refused")[] {

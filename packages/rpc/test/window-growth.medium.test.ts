@@ -11,12 +11,12 @@ import { readU32 } from "@octopii/common";
 import type { Connection } from "@octopii/interfaces";
 import { createSimulation } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { FrameDecoder } from "../src/frames/frame-decoder.js";
-import { frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.js";
-import { createRpc, defineStream, type RpcOptions } from "../src/index.js";
-import { bytesMethod } from "./support/bytes-method.js";
-import { bytes, createHarness, drainBytes, openRawStream } from "./support/harness.js";
-import { blobs, createSource, encodeFrame } from "./support/streaming.js";
+import { FrameDecoder } from "../src/frames/frame-decoder.ts";
+import { frameFlags, frameTypes, noTimeout } from "../src/frames/frame-format.ts";
+import { createRpc, defineStream, type RpcOptions } from "../src/index.ts";
+import { bytesMethod } from "./support/bytes-method.ts";
+import { bytes, createHarness, drainBytes, openRawStream } from "./support/harness.ts";
+import { blobs, createSource, encodeFrame } from "./support/streaming.ts";
 
 const kib = 1_024;
 const mib = 1_024 * kib;

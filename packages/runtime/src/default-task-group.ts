@@ -13,8 +13,8 @@ import {
   settlesWithin,
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
-import { RuntimeError } from "./errors.js";
-import { closeDeadlineMs, errorPolicies, type RuntimeConfig } from "./options.js";
+import { RuntimeError } from "./errors.ts";
+import { closeDeadlineMs, errorPolicies, type RuntimeConfig } from "./options.ts";
 import {
   FunctionTask,
   type RuntimeEvent,
@@ -22,16 +22,16 @@ import {
   type TaskContext,
   type TaskOptions,
   type TaskOwner,
-} from "./task.js";
+} from "./task.ts";
 import {
   type CloseSummary,
   closeRules,
   type RuntimeCloseOptions,
   type TaskGroup,
   type TaskInfo,
-} from "./task-group.js";
-import type { RunOptions, WorkerRuns } from "./worker-runs.js";
-import type { WorkerTask } from "./worker-task.js";
+} from "./task-group.ts";
+import type { RunOptions, WorkerRuns } from "./worker-runs.ts";
+import type { WorkerTask } from "./worker-task.ts";
 
 const spawnRules: Rules<TaskOptions> = {
   name: aString,

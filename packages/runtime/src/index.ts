@@ -4,9 +4,9 @@
  *
  * @packageDocumentation
  */
-export { isRuntimeError, RuntimeError, type RuntimeErrorCode } from "./errors.js";
-export type { RuntimeOptions } from "./options.js";
-export { createRuntime, type Runtime, type RuntimeStats } from "./runtime.js";
-export type { RuntimeEvent, Task, TaskContext } from "./task.js";
-export type { CloseSummary, TaskGroup, TaskInfo } from "./task-group.js";
-export { defineWorkerTask, type Transferred, transferred, type WorkerTask } from "./worker-task.js";
+export { isRuntimeError, RuntimeError, type RuntimeErrorCode } from "./errors.ts";
+export type { RuntimeOptions } from "./options.ts";
+export { createRuntime, type Runtime, type RuntimeStats } from "./runtime.ts";
+export type { RuntimeEvent, Task, TaskContext } from "./task.ts";
+export type { CloseSummary, TaskGroup, TaskInfo } from "./task-group.ts";
+export { defineWorkerTask, type Transferred, transferred, type WorkerTask } from "./worker-task.ts";

@@ -1,6 +1,6 @@
 import { describeCause, getErrorCode } from "@octopii/common";
 import type { Piscina as PiscinaPool } from "piscina";
-import { RuntimeError } from "./errors.js";
+import { RuntimeError } from "./errors.ts";
 
 /** One call for a worker thread. */
 interface WorkerCall {
@@ -38,7 +38,7 @@ export async function createPiscinaPool(
     const message = `Worker threads require the piscina package, which failed to load (${describeCause(cause)}). Add piscina to the dependencies of your project.`;
     throw new RuntimeError("OCTOPII_RUNTIME_INVALID_CONFIGURATION", message, { cause });
   });
-  const { workerUrl } = await import("./worker-url.js");
+  const { workerUrl } = await import("./worker-url.ts");
   // `WorkerRuns` does the queueing. In piscina's queue, a call behind an aborted one would stall
   // until the next call.
   const pool = new Piscina({

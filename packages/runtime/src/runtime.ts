@@ -10,24 +10,24 @@ import {
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
 import { createDefaultLogger, systemClock, systemScheduler } from "@octopii/system";
-import { DefaultTaskGroup, type TaskGroupDependencies } from "./default-task-group.js";
-import { RuntimeError } from "./errors.js";
+import { DefaultTaskGroup, type TaskGroupDependencies } from "./default-task-group.ts";
+import { RuntimeError } from "./errors.ts";
 import {
   closeDeadlineMs,
   type RuntimeConfig,
   type RuntimeOptions,
   resolveRuntimeOptions,
-} from "./options.js";
-import type { RuntimeEvent, Task, TaskContext, TaskOptions } from "./task.js";
+} from "./options.ts";
+import type { RuntimeEvent, Task, TaskContext, TaskOptions } from "./task.ts";
 import {
   type CloseSummary,
   closeRules,
   type RuntimeCloseOptions,
   type TaskGroup,
   type TaskInfo,
-} from "./task-group.js";
-import { type RunOptions, WorkerRuns } from "./worker-runs.js";
-import type { WorkerTask } from "./worker-task.js";
+} from "./task-group.ts";
+import { type RunOptions, WorkerRuns } from "./worker-runs.ts";
+import type { WorkerTask } from "./worker-task.ts";
 
 /** The objects and callbacks that a runtime uses. */
 export interface RuntimeDependencies {

@@ -1,8 +1,8 @@
 import { between, maxTimerMs } from "@octopii/common";
 import type { Clock, Rules, Scheduler } from "@octopii/interfaces";
-import type { Task, TaskContext, TaskOptions, TaskStatus } from "./task.js";
-import type { RunOptions } from "./worker-runs.js";
-import type { WorkerTask } from "./worker-task.js";
+import type { Task, TaskContext, TaskOptions, TaskStatus } from "./task.ts";
+import type { RunOptions } from "./worker-runs.ts";
+import type { WorkerTask } from "./worker-task.ts";
 
 /** Options of {@link TaskGroup.close}. */
 export interface RuntimeCloseOptions {

@@ -1,6 +1,6 @@
 import { onAbort, orAborted, sleep } from "@octopii/common";
 import type { Outcome, Scheduler } from "@octopii/interfaces";
-import { isRuntimeError, RuntimeError } from "./errors.js";
+import { isRuntimeError, RuntimeError } from "./errors.ts";
 
 /**
  * The reaction to a failed task. A cancelled task counts as failed only if it throws an error that

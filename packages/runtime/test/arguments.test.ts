@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { createRuntime } from "../src/index.js";
+import { createRuntime } from "../src/index.ts";
 
 it.each<[string, () => Promise<unknown>]>([
   [

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { describe, expect, it } from "vitest";
-import { createRuntime, type TaskContext } from "../src/index.js";
-import { getOutcome } from "./support/get-outcome.js";
+import { createRuntime, type TaskContext } from "../src/index.ts";
+import { getOutcome } from "./support/get-outcome.ts";
 
 function createHarness() {
   const lines: [string, object][] = [];

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createRuntime } from "../src/index.js";
+import { createRuntime } from "../src/index.ts";
 
 it("prints a failed task to stderr by default", async () => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);

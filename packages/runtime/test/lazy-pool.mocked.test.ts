@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { createRuntime, defineWorkerTask } from "../src/index.js";
+import { createRuntime, defineWorkerTask } from "../src/index.ts";
 
 const pools = vi.hoisted(() => ({ count: 0 }));
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { createRuntime, defineWorkerTask } from "../src/index.js";
+import { createRuntime, defineWorkerTask } from "../src/index.ts";
 
 vi.mock("piscina", () => Promise.reject(new Error("Cannot find package")));
 

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { runInNewContext } from "node:vm";
 import { byteValues } from "@octopii/test-helpers/node-values";
 import { afterAll, describe, expect, it } from "vitest";
-import { createRuntime, defineWorkerTask, type TaskContext, transferred } from "../src/index.js";
-import { getOutcome } from "./support/get-outcome.js";
+import { createRuntime, defineWorkerTask, type TaskContext, transferred } from "../src/index.ts";
+import { getOutcome } from "./support/get-outcome.ts";
 
 const module = new URL("./workers.mjs", import.meta.url);
 const echo = defineWorkerTask<(value: unknown) => unknown>(module, "echo");

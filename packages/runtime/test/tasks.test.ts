@@ -1,7 +1,7 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { createRuntime, isRuntimeError, type Runtime, type RuntimeEvent } from "../src/index.js";
-import { getOutcome } from "./support/get-outcome.js";
+import { createRuntime, isRuntimeError, type Runtime, type RuntimeEvent } from "../src/index.ts";
+import { getOutcome } from "./support/get-outcome.ts";
 
 interface Harness {
   readonly runtime: Runtime;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { trimViews } from "../src/trim-views.js";
+import { trimViews } from "../src/trim-views.ts";
 
 const createFile = (): Uint8Array<ArrayBuffer> => Uint8Array.from({ length: 256 }, (_, i) => i);
 const clone = <Value>(input: Value): Value => structuredClone(trimViews(input, [])) as Value;

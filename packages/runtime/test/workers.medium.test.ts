@@ -9,8 +9,8 @@ import {
   type RuntimeOptions,
   transferred,
   type WorkerTask,
-} from "../src/index.js";
-import { getOutcome } from "./support/get-outcome.js";
+} from "../src/index.ts";
+import { getOutcome } from "./support/get-outcome.ts";
 
 const module = new URL("./workers.mjs", import.meta.url);
 const hash = defineWorkerTask<(bytes: Uint8Array) => string>(module, "hash");

@@ -12,7 +12,7 @@ import {
   type Rules,
   rule,
 } from "@octopii/common";
-import type { FetchOptions, ReceiveOptions, SaveOptions, SendOptions } from "./transfer.js";
+import type { FetchOptions, ReceiveOptions, SaveOptions, SendOptions } from "./transfer.ts";
 
 export const sendRules: Rules<SendOptions> = {
   name: aString,

@@ -5,10 +5,10 @@
  * @packageDocumentation
  */
 
-export { isLaneError, LaneError } from "./errors.js";
-export { createShippingLane } from "./lane.js";
-export { resolveShippingLaneOptions, type ShippingLaneOptions } from "./options.js";
-export type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
+export { isLaneError, LaneError } from "./errors.ts";
+export { createShippingLane } from "./lane.ts";
+export { resolveShippingLaneOptions, type ShippingLaneOptions } from "./options.ts";
+export type { ShippingLane, ShippingLaneStats } from "./shipping-lane.ts";
 export type {
   DirectoryResult,
   FetchOptions,
@@ -22,4 +22,4 @@ export type {
   SinkFunction,
   TransferProgress,
   TransferResult,
-} from "./transfer.js";
+} from "./transfer.ts";

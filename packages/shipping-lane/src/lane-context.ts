@@ -1,9 +1,9 @@
 import type { RateLimit } from "@octopii/common";
 import { isThenable, onAbort, toAbortError } from "@octopii/common";
-import type { ResolvedDependencies } from "./dependencies.js";
-import { createClosedError } from "./errors.js";
-import type { ShippingLaneConfig } from "./options.js";
-import type { OnProgress } from "./transfer.js";
+import type { ResolvedDependencies } from "./dependencies.ts";
+import { createClosedError } from "./errors.ts";
+import type { ShippingLaneConfig } from "./options.ts";
+import type { OnProgress } from "./transfer.ts";
 
 /** What all transfers of a lane share. */
 export interface LaneContext extends ResolvedDependencies {

@@ -17,35 +17,35 @@ import {
 } from "@octopii/common";
 import type { Connection, PeerIdentity, Stream } from "@octopii/interfaces";
 import { anchorPath, resolvePath } from "@octopii/system";
-import { copySendOptions, fetchRules, sendRules } from "./call-rules.js";
+import { copySendOptions, fetchRules, sendRules } from "./call-rules.ts";
 import {
   type LaneConnection,
   type ResolvedDependencies,
   resolveDependencies,
   type ShippingLaneDependencies,
-} from "./dependencies.js";
-import { createClosedError, LaneError } from "./errors.js";
-import { guardCallback, type LaneContext, withSignal } from "./lane-context.js";
-import { checkMetadata, checkName } from "./name.js";
+} from "./dependencies.ts";
+import { createClosedError, LaneError } from "./errors.ts";
+import { guardCallback, type LaneContext, withSignal } from "./lane-context.ts";
+import { checkMetadata, checkName } from "./name.ts";
 import {
   resolveShippingLaneOptions,
   type ShippingLaneConfig,
   type ShippingLaneOptions,
-} from "./options.js";
-import { failureNumbers, toFailureNumber } from "./protocol/failure-codes.js";
-import { fetchProtocol, laneProtocol } from "./protocol/frame-format.js";
-import { createAbortFrame } from "./protocol/incoming-protocol.js";
-import { createBatchIds } from "./protocol/tree-digest.js";
-import { Inbox } from "./receiver/inbox.js";
-import { IncomingQueue } from "./receiver/incoming-queue.js";
-import { Receiver } from "./receiver/receiver.js";
-import { openBatch, sendBatches } from "./sender/directory.js";
-import { openFileSource, type SourceContext } from "./sender/file-source.js";
-import { listDirectory } from "./sender/list-directory.js";
-import { Responder } from "./sender/responder.js";
-import { openStream, type PendingSource, sendSource } from "./sender/sender.js";
-import { createMemorySource, StreamSource } from "./sender/source.js";
-import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
+} from "./options.ts";
+import { failureNumbers, toFailureNumber } from "./protocol/failure-codes.ts";
+import { fetchProtocol, laneProtocol } from "./protocol/frame-format.ts";
+import { createAbortFrame } from "./protocol/incoming-protocol.ts";
+import { createBatchIds } from "./protocol/tree-digest.ts";
+import { Inbox } from "./receiver/inbox.ts";
+import { IncomingQueue } from "./receiver/incoming-queue.ts";
+import { Receiver } from "./receiver/receiver.ts";
+import { openBatch, sendBatches } from "./sender/directory.ts";
+import { openFileSource, type SourceContext } from "./sender/file-source.ts";
+import { listDirectory } from "./sender/list-directory.ts";
+import { Responder } from "./sender/responder.ts";
+import { openStream, type PendingSource, sendSource } from "./sender/sender.ts";
+import { createMemorySource, StreamSource } from "./sender/source.ts";
+import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.ts";
 import type {
   DirectoryResult,
   FetchOptions,
@@ -54,7 +54,7 @@ import type {
   SendDirectoryOptions,
   SendOptions,
   TransferResult,
-} from "./transfer.js";
+} from "./transfer.ts";
 
 /** A queued outgoing transfer holds only its options and a few promises. */
 const maxWaitingPerConnection = 65_536;

@@ -1,6 +1,6 @@
 import { quoteStart } from "@octopii/common";
-import { LaneError } from "./errors.js";
-import { maxMetadataBytes, maxMetadataFields, maxNameBytes } from "./protocol/frame-format.js";
+import { LaneError } from "./errors.ts";
+import { maxMetadataBytes, maxMetadataFields, maxNameBytes } from "./protocol/frame-format.ts";
 
 /** The file name prefix of partial files. Transfer names must not start with it. */
 export const temporaryPrefix = ".octopii-lane-";

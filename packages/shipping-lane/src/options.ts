@@ -1,5 +1,5 @@
 import { integer, maxTimerMs, type OptionTable, optional, resolveOptions } from "@octopii/common";
-import { maxChunkBytes } from "./protocol/frame-format.js";
+import { maxChunkBytes } from "./protocol/frame-format.ts";
 
 /** Options of `createShippingLane`. Every limit is finite, and `undefined` selects the default. */
 export interface ShippingLaneOptions {

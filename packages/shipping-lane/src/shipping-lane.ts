@@ -1,5 +1,5 @@
 import type { Connection, Stream } from "@octopii/interfaces";
-import type { LaneConnection } from "./dependencies.js";
+import type { LaneConnection } from "./dependencies.ts";
 import type {
   DirectoryResult,
   FetchOptions,
@@ -8,7 +8,7 @@ import type {
   SendDirectoryOptions,
   SendOptions,
   TransferResult,
-} from "./transfer.js";
+} from "./transfer.ts";
 
 /**
  * Gauges and counters of a shipping lane. Counters start when the lane is created. A fetch counts

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createShippingLane } from "../src/index.js";
+import { createShippingLane } from "../src/index.ts";
 
 const lane = createShippingLane();
 const connection = { openStream: () => null } as never;

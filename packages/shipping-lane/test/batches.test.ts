@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { describe, expect, it } from "vitest";
-import type { ShippingLaneOptions } from "../src/index.js";
-import { captureError, content, LaneHarness } from "./support/harness.js";
+import type { ShippingLaneOptions } from "../src/index.ts";
+import { captureError, content, LaneHarness } from "./support/harness.ts";
 
 async function openWithBudget(options: ShippingLaneOptions = {}) {
   const harness = await LaneHarness.open(1, { maxMemoryTotalBytes: 60_000, ...options });

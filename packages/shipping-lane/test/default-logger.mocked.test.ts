@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createShippingLane } from "../src/index.js";
-import { content, Pair } from "./support/harness.js";
+import { createShippingLane } from "../src/index.ts";
+import { content, Pair } from "./support/harness.ts";
 
 it("prints a failed callback to stderr by default", async () => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);

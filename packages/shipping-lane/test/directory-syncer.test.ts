@@ -2,11 +2,11 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { Semaphore } from "@octopii/common";
 import { nodeFileSystem } from "@octopii/system";
 import { expect, it, vi } from "vitest";
-import { resolveDependencies } from "../src/dependencies.js";
-import { resolveShippingLaneOptions } from "../src/options.js";
-import { DirectorySyncer } from "../src/receiver/directory-syncer.js";
-import { PartialFileStore } from "../src/receiver/partial-file-store.js";
-import { captureError } from "./support/harness.js";
+import { resolveDependencies } from "../src/dependencies.ts";
+import { resolveShippingLaneOptions } from "../src/options.ts";
+import { DirectorySyncer } from "../src/receiver/directory-syncer.ts";
+import { PartialFileStore } from "../src/receiver/partial-file-store.ts";
+import { captureError } from "./support/harness.ts";
 
 async function setUp(creator: object | null) {
   const stats = await nodeFileSystem.stat(".");

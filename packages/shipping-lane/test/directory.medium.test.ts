@@ -1,10 +1,10 @@
 import { createHash, type Hash } from "node:crypto";
 import fs from "node:fs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { IncomingProtocol } from "../src/protocol/incoming-protocol.js";
-import { OutgoingProtocol } from "../src/protocol/outgoing-protocol.js";
-import { captureError, content, fingerprint, LaneHarness } from "./support/harness.js";
-import { TransportHarness } from "./support/transport-harness.js";
+import { IncomingProtocol } from "../src/protocol/incoming-protocol.ts";
+import { OutgoingProtocol } from "../src/protocol/outgoing-protocol.ts";
+import { captureError, content, fingerprint, LaneHarness } from "./support/harness.ts";
+import { TransportHarness } from "./support/transport-harness.ts";
 
 describe("on simulated disks", () => {
   const files = { a: content(10), "s/empty": content(0), "s/t/big": content(600_000) };

@@ -1,6 +1,6 @@
 import type { PowerLossOptions } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import type { LaneError, OfferHandler } from "../src/index.js";
+import type { LaneError, OfferHandler } from "../src/index.ts";
 import {
   captureError,
   content,
@@ -8,7 +8,7 @@ import {
   LaneHarness,
   partialName,
   tampered,
-} from "./support/harness.js";
+} from "./support/harness.ts";
 
 const chunkBytes = 10_000;
 const bytes = content(45_000);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { FetchOptions, ShippingLaneOptions } from "../src/index.js";
-import { encodeRequest } from "../src/protocol/frames.js";
-import { captureError, content, fingerprint, sha256, tampered } from "./support/harness.js";
-import { openHarness } from "./support/resume.js";
+import type { FetchOptions, ShippingLaneOptions } from "../src/index.ts";
+import { encodeRequest } from "../src/protocol/frames.ts";
+import { captureError, content, fingerprint, sha256, tampered } from "./support/harness.ts";
+import { openHarness } from "./support/resume.ts";
 
 const blob = content(8_000);
 /** A transfer of `blob` then takes twice the timeout. */

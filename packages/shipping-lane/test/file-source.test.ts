@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
-import { createShippingLane } from "../src/index.js";
-import { captureError, content, LaneHarness } from "./support/harness.js";
-import { interrupt, openHarness, whole } from "./support/resume.js";
+import { createShippingLane } from "../src/index.ts";
+import { captureError, content, LaneHarness } from "./support/harness.ts";
+import { interrupt, openHarness, whole } from "./support/resume.ts";
 
 /** Creates a lane on which operation number `index` on `/out/hung` waits until it is released. */
 async function setUp(index: number) {

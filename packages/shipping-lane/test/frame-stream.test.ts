@@ -1,7 +1,7 @@
 import type { Stream } from "@octopii/interfaces";
 import { expect, it } from "vitest";
-import { LaneError } from "../src/errors.js";
-import { FrameStream } from "../src/stream/frame-stream.js";
+import { LaneError } from "../src/errors.ts";
+import { FrameStream } from "../src/stream/frame-stream.ts";
 
 it("drops optional frames while the peer is not reading", () => {
   const written: number[] = [];

@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { toFailureCode, toFailureNumber } from "../src/protocol/failure-codes.js";
-import { featureBatch } from "../src/protocol/frame-format.js";
+import { toFailureCode, toFailureNumber } from "../src/protocol/failure-codes.ts";
+import { featureBatch } from "../src/protocol/frame-format.ts";
 import {
   decodeAbort,
   decodeChunk,
@@ -14,7 +14,7 @@ import {
   encodeOffer,
   encodeTotal,
   matchesTotal,
-} from "../src/protocol/frames.js";
+} from "../src/protocol/frames.ts";
 
 // A leading byte order mark must be preserved.
 const text = fc

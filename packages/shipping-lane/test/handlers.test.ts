@@ -1,7 +1,7 @@
 import { PassThrough, Writable } from "node:stream";
 import { describe, expect, it } from "vitest";
-import type { IncomingOffer, ShippingLaneOptions } from "../src/index.js";
-import { captureError, content, LaneHarness } from "./support/harness.js";
+import type { IncomingOffer, ShippingLaneOptions } from "../src/index.ts";
+import { captureError, content, LaneHarness } from "./support/harness.ts";
 
 const bytes = content(40_000);
 const named = { name: "x" };

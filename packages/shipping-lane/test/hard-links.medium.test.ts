@@ -1,8 +1,8 @@
 import fs from "node:fs";
 import type { File } from "@octopii/interfaces";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { content, fingerprint, LaneHarness } from "./support/harness.js";
-import { TransportHarness } from "./support/transport-harness.js";
+import { content, fingerprint, LaneHarness } from "./support/harness.ts";
+import { TransportHarness } from "./support/transport-harness.ts";
 
 describe.each([
   ["a file", 600_000],

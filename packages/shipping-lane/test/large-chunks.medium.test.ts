@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { resolveDependencies } from "../src/dependencies.js";
-import type { OnProgress, SendOptions, ShippingLaneOptions } from "../src/index.js";
-import { openFileSource } from "../src/sender/file-source.js";
-import { captureError, content, fingerprint, LaneHarness } from "./support/harness.js";
+import { resolveDependencies } from "../src/dependencies.ts";
+import type { OnProgress, SendOptions, ShippingLaneOptions } from "../src/index.ts";
+import { openFileSource } from "../src/sender/file-source.ts";
+import { captureError, content, fingerprint, LaneHarness } from "./support/harness.ts";
 
 const KiB = 1_024;
 const MiB = 1_024 * KiB;

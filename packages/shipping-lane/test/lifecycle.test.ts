@@ -1,9 +1,9 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import type { LaneConnection } from "../src/dependencies.js";
-import type { LaneError } from "../src/index.js";
-import { laneProtocol } from "../src/protocol/frame-format.js";
-import { captureError, content, fingerprint, LaneHarness, Pair } from "./support/harness.js";
+import type { LaneConnection } from "../src/dependencies.ts";
+import type { LaneError } from "../src/index.ts";
+import { laneProtocol } from "../src/protocol/frame-format.ts";
+import { captureError, content, fingerprint, LaneHarness, Pair } from "./support/harness.ts";
 
 const chunkBytes = 10_000;
 const MiB = 1024 * 1024;

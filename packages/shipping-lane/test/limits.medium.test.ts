@@ -1,6 +1,6 @@
 import type { Stream } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { resolveShippingLaneOptions } from "../src/index.js";
+import { resolveShippingLaneOptions } from "../src/index.ts";
 import {
   captureError,
   content,
@@ -8,7 +8,7 @@ import {
   LaneHarness,
   Pair,
   tampered,
-} from "./support/harness.js";
+} from "./support/harness.ts";
 
 const MiB = 1024 * 1024;
 

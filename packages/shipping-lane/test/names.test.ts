@@ -1,8 +1,8 @@
 import { inspect } from "node:util";
 import { expect, it } from "vitest";
-import { createPathError } from "../src/errors.js";
-import { checkMetadata, checkName, findNameProblem } from "../src/name.js";
-import { createFileError } from "../src/sender/file-source.js";
+import { createPathError } from "../src/errors.ts";
+import { checkMetadata, checkName, findNameProblem } from "../src/name.ts";
+import { createFileError } from "../src/sender/file-source.ts";
 
 it.each([
   "résumé 2024 (final).pdf",

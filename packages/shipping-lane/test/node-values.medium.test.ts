@@ -18,10 +18,10 @@ import {
   sourceContent,
 } from "@octopii/test-helpers/node-values";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import type { IncomingOffer, ShippingLane } from "../src/index.js";
-import type { Sink } from "../src/transfer.js";
-import { captureError, fingerprint } from "./support/harness.js";
-import { type Kind, TransportHarness } from "./support/transport-harness.js";
+import type { IncomingOffer, ShippingLane } from "../src/index.ts";
+import type { Sink } from "../src/transfer.ts";
+import { captureError, fingerprint } from "./support/harness.ts";
+import { type Kind, TransportHarness } from "./support/transport-harness.ts";
 
 /** A sink, and a function that returns what it has received. */
 type OpenSink = (path: string) => Promise<[Sink, () => Buffer | Promise<Buffer>]>;

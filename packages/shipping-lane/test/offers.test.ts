@@ -1,8 +1,8 @@
 import type { Stream } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import type { IncomingOffer, LaneError } from "../src/index.js";
-import { laneProtocol } from "../src/protocol/frame-format.js";
-import { captureError, content, fingerprint, LaneHarness, Pair } from "./support/harness.js";
+import type { IncomingOffer, LaneError } from "../src/index.ts";
+import { laneProtocol } from "../src/protocol/frame-format.ts";
+import { captureError, content, fingerprint, LaneHarness, Pair } from "./support/harness.ts";
 
 describe("the receiver", () => {
   it("rejects an offer if the handler rejects, ignores, throws or is null", async () => {

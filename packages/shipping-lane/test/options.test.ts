@@ -4,8 +4,8 @@ import {
   isLaneError,
   LaneError,
   resolveShippingLaneOptions,
-} from "../src/index.js";
-import { captureError, content, LaneHarness } from "./support/harness.js";
+} from "../src/index.ts";
+import { captureError, content, LaneHarness } from "./support/harness.ts";
 
 describe("options and errors", () => {
   it("reports all invalid options in one error", () => {

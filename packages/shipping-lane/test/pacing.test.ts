@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { captureError, content, fingerprint, LaneHarness } from "./support/harness.js";
+import { captureError, content, fingerprint, LaneHarness } from "./support/harness.ts";
 
 describe("the rate limit", () => {
   it.each([1_000, 1_000_000])("holds a transfer to %i bytes per second", async (rate) => {

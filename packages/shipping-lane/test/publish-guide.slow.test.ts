@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { expect, it, onTestFinished } from "vitest";
-import { createShippingLane } from "../src/index.js";
+import { createShippingLane } from "../src/index.ts";
 
 const resolve = (path: string): URL => new URL(path, import.meta.url);
 const tsconfig = fileURLToPath(resolve("../../../tsconfig.sources.json"));

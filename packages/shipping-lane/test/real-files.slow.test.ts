@@ -5,10 +5,10 @@ import { createServer } from "node:net";
 import type { FileSystem } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { findProgram } from "../../../tools/shared/find-program.js";
-import { createShippingLane, type SendOptions } from "../src/index.js";
-import { captureError, content } from "./support/harness.js";
-import { TransportHarness } from "./support/transport-harness.js";
+import { findProgram } from "../../../tools/shared/find-program.ts";
+import { createShippingLane, type SendOptions } from "../src/index.ts";
+import { captureError, content } from "./support/harness.ts";
+import { TransportHarness } from "./support/transport-harness.ts";
 
 const bytes = content(4_000_000);
 const modeOf = (path: string): number => fs.statSync(path).mode & 0o7777;

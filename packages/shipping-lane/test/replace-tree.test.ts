@@ -1,6 +1,6 @@
 import fs from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
-import { TransportHarness } from "./support/transport-harness.js";
+import { TransportHarness } from "./support/transport-harness.ts";
 
 // Windows refuses to rename over a file that is open or read-only.
 it.each([

@@ -1,11 +1,11 @@
 import type { Connection } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { maxOutstandingHaves } from "../src/protocol/frame-format.js";
-import { encodeCount, encodeHave, encodeOffer } from "../src/protocol/frames.js";
-import { IncomingProtocol } from "../src/protocol/incoming-protocol.js";
-import { OutgoingProtocol } from "../src/protocol/outgoing-protocol.js";
-import { captureError, content, LaneHarness, partialName } from "./support/harness.js";
-import { chunkBytes, interrupt, openHarness, resume, sendOnly, whole } from "./support/resume.js";
+import { maxOutstandingHaves } from "../src/protocol/frame-format.ts";
+import { encodeCount, encodeHave, encodeOffer } from "../src/protocol/frames.ts";
+import { IncomingProtocol } from "../src/protocol/incoming-protocol.ts";
+import { OutgoingProtocol } from "../src/protocol/outgoing-protocol.ts";
+import { captureError, content, LaneHarness, partialName } from "./support/harness.ts";
+import { chunkBytes, interrupt, openHarness, resume, sendOnly, whole } from "./support/resume.ts";
 
 async function openPartial(harness: LaneHarness) {
   return harness.wait(

@@ -5,9 +5,9 @@ import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { systemScheduler } from "@octopii/system";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import type { TransferResult } from "../src/index.js";
-import { captureError, content, sha256 } from "./support/harness.js";
-import { type Kind, TransportHarness } from "./support/transport-harness.js";
+import type { TransferResult } from "../src/index.ts";
+import { captureError, content, sha256 } from "./support/harness.ts";
+import { type Kind, TransportHarness } from "./support/transport-harness.ts";
 
 const KiB = 1024;
 const MiB = 1024 * KiB;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { captureError, content, Pair } from "./support/harness.js";
+import { captureError, content, Pair } from "./support/harness.ts";
 
 it("rejects outgoing transfers once 65,536 wait, and cancels the waiting ones", async () => {
   const pair = await Pair.open({ maxSendingPerConnection: 1 });

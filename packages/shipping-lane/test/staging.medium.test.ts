@@ -1,9 +1,9 @@
 import fs from "node:fs";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { isLastBatch } from "../src/protocol/frames.js";
-import { OutgoingProtocol } from "../src/protocol/outgoing-protocol.js";
-import { captureError, content } from "./support/harness.js";
-import { TransportHarness } from "./support/transport-harness.js";
+import { isLastBatch } from "../src/protocol/frames.ts";
+import { OutgoingProtocol } from "../src/protocol/outgoing-protocol.ts";
+import { captureError, content } from "./support/harness.ts";
+import { TransportHarness } from "./support/transport-harness.ts";
 
 async function setUp() {
   const harness = await TransportHarness.open("memory");

@@ -1,7 +1,7 @@
 import { PassThrough, Readable, Writable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { describe, expect, it } from "vitest";
-import type { ReceiveOptions, Sink } from "../src/transfer.js";
+import type { ReceiveOptions, Sink } from "../src/transfer.ts";
 import {
   captureError,
   content,
@@ -9,7 +9,7 @@ import {
   LaneHarness,
   Pair,
   sha256,
-} from "./support/harness.js";
+} from "./support/harness.ts";
 
 const bytes = content(700_000);
 const pieces = [bytes.subarray(0, 3), new Uint8Array(0), bytes.subarray(3)];

@@ -1,6 +1,6 @@
 import type { File, FileSystem } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { createShippingLane, type TransferProgress } from "../src/index.js";
+import { createShippingLane, type TransferProgress } from "../src/index.ts";
 import {
   captureError,
   content,
@@ -8,7 +8,7 @@ import {
   LaneHarness,
   Pair,
   sha256,
-} from "./support/harness.js";
+} from "./support/harness.ts";
 
 describe("a transfer", () => {
   it("copies a file and reports the same result on both sides", async () => {

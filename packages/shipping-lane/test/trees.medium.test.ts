@@ -4,12 +4,12 @@ import { Semaphore } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import type { OnProgress, SaveResult, SendDirectoryOptions } from "../src/index.js";
-import { isSafeLink } from "../src/name.js";
-import { type BatchContext, prepareBatch, saveLinks } from "../src/receiver/batch-files.js";
-import type { SaveOptions } from "../src/transfer.js";
-import { content, LaneHarness } from "./support/harness.js";
-import { TransportHarness } from "./support/transport-harness.js";
+import type { OnProgress, SaveResult, SendDirectoryOptions } from "../src/index.ts";
+import { isSafeLink } from "../src/name.ts";
+import { type BatchContext, prepareBatch, saveLinks } from "../src/receiver/batch-files.ts";
+import type { SaveOptions } from "../src/transfer.ts";
+import { content, LaneHarness } from "./support/harness.ts";
+import { TransportHarness } from "./support/transport-harness.ts";
 
 /** Creates the part of a context that `prepareBatch` and `saveLinks` use. */
 function createContext(fileSystem: FileSystem, linkLock = new Semaphore(1)): BatchContext {

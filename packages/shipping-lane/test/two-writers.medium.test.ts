@@ -1,9 +1,9 @@
 import { hash } from "node:crypto";
 import type { FileSystem } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { foldName } from "../src/name.js";
-import { renameExclusively } from "../src/receiver/exclusive-rename.js";
-import { captureError, content, fingerprint, LaneHarness } from "./support/harness.js";
+import { foldName } from "../src/name.ts";
+import { renameExclusively } from "../src/receiver/exclusive-rename.ts";
+import { captureError, content, fingerprint, LaneHarness } from "./support/harness.ts";
 
 const job = { root: "/in", signal: new AbortController().signal, onWork: () => undefined };
 

@@ -10,8 +10,8 @@ export type {
   EngineError,
   EngineStats,
   QuicEngine,
-} from "./dependencies.js";
+} from "./dependencies.ts";
 // For custom sockets or engines, for example in a simulation.
-export { loadNativeEngine } from "./io/engine.js";
-export { type QuicTransportOptions, quicTransportDefaults } from "./options.js";
-export { createQuicTransport } from "./quic-transport.js";
+export { loadNativeEngine } from "./io/engine.ts";
+export { type QuicTransportOptions, quicTransportDefaults } from "./options.ts";
+export { createQuicTransport } from "./quic-transport.ts";

@@ -8,7 +8,7 @@ import {
 } from "@octopii/common";
 import type { PeerIdentity, TlsTransportConfig, TlsTransportOptions } from "@octopii/interfaces";
 import { resolveTransportOptions, sharedTable } from "@octopii/transport-common";
-import { basePayloadBytes, maxPayloadBytes } from "./wire/packet.js";
+import { basePayloadBytes, maxPayloadBytes } from "./wire/packet.ts";
 
 /** Options of {@link createQuicTransport}. */
 export interface QuicTransportOptions extends TlsTransportOptions {

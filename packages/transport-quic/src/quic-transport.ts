@@ -8,19 +8,19 @@ import type {
   TransportDependencies,
 } from "@octopii/interfaces";
 import { BaseTransport, type Dial, validateCredentials } from "@octopii/transport-common";
-import type { EngineContext, QuicEngine, UdpSockets } from "./dependencies.js";
-import { loadNativeEngine } from "./io/engine.js";
-import { LocalLinks } from "./io/local-links.js";
-import { createThreadedUdpSockets } from "./io/threaded-udp-socket.js";
-import { backgroundUdpSockets, nodeUdpSockets } from "./io/udp-socket.js";
+import type { EngineContext, QuicEngine, UdpSockets } from "./dependencies.ts";
+import { loadNativeEngine } from "./io/engine.ts";
+import { LocalLinks } from "./io/local-links.ts";
+import { createThreadedUdpSockets } from "./io/threaded-udp-socket.ts";
+import { backgroundUdpSockets, nodeUdpSockets } from "./io/udp-socket.ts";
 import {
   type QuicTransportConfig,
   type QuicTransportOptions,
   resolveQuicTransportOptions,
-} from "./options.js";
-import { Endpoint, type EndpointOwner } from "./session/endpoint.js";
-import type { QuicConnection } from "./session/quic-connection.js";
-import { renewalProtocol } from "./wire/renewal.js";
+} from "./options.ts";
+import { Endpoint, type EndpointOwner } from "./session/endpoint.ts";
+import type { QuicConnection } from "./session/quic-connection.ts";
+import { renewalProtocol } from "./wire/renewal.ts";
 
 /** The ALPN protocol name (RFC 7301). An incompatible protocol change requires a new name. */
 export const applicationProtocol: string = "octopii/1";

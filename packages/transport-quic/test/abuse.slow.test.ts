@@ -6,11 +6,11 @@ import { noopLogger } from "@octopii/common";
 import type { Connection, Stream } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { createQuicTransport, type QuicTransportOptions } from "../src/index.js";
-import { nodeUdpSockets } from "../src/io/udp-socket.js";
-import type { QuicTransportDependencies } from "../src/quic-transport.js";
-import { getPort } from "./plain-socket.js";
-import { RawClient } from "./raw-client.js";
+import { createQuicTransport, type QuicTransportOptions } from "../src/index.ts";
+import { nodeUdpSockets } from "../src/io/udp-socket.ts";
+import type { QuicTransportDependencies } from "../src/quic-transport.ts";
+import { getPort } from "./plain-socket.ts";
+import { RawClient } from "./raw-client.ts";
 import {
   createNodes,
   echo,
@@ -20,7 +20,7 @@ import {
   text,
   toText,
   until,
-} from "./support.js";
+} from "./support.ts";
 
 const nodes = createNodes();
 const toClose: (() => unknown)[] = [];

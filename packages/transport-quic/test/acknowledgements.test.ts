@@ -2,9 +2,9 @@ import type { Scheduler, Stream } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it, vi } from "vitest";
-import type { UdpSockets } from "../src/dependencies.js";
-import { nodeUdpSockets } from "../src/io/udp-socket.js";
-import { connectPair, createCluster, echo, until } from "./support.js";
+import type { UdpSockets } from "../src/dependencies.ts";
+import { nodeUdpSockets } from "../src/io/udp-socket.ts";
+import { connectPair, createCluster, echo, until } from "./support.ts";
 
 const cluster = await createCluster();
 

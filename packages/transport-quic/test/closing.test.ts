@@ -1,9 +1,9 @@
 import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import type { UdpSocket, UdpSockets } from "../src/dependencies.js";
-import { createQuicTransport } from "../src/quic-transport.js";
-import { fakeEngine } from "./simulation/fake-engine.js";
-import { createCluster, getNodeOptions } from "./support.js";
+import type { UdpSocket, UdpSockets } from "../src/dependencies.ts";
+import { createQuicTransport } from "../src/quic-transport.ts";
+import { fakeEngine } from "./simulation/fake-engine.ts";
+import { createCluster, getNodeOptions } from "./support.ts";
 
 const options = await getNodeOptions(await createCluster("closing"), 1);
 const microtasks = async (): Promise<void> => {

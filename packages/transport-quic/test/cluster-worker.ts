@@ -1,5 +1,5 @@
 // A worker of node:cluster that opens a socket on port 0 and reports its port.
-import { nodeUdpSockets } from "../src/io/udp-socket.js";
+import { nodeUdpSockets } from "../src/io/udp-socket.ts";
 
 const { port } = await nodeUdpSockets.open({
   host: "127.0.0.1",

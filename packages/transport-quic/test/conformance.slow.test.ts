@@ -2,10 +2,10 @@ import { systemScheduler } from "@octopii/system";
 import { testTransportArguments } from "@octopii/test-helpers/transport-arguments";
 import { rejectionReason, testTransport } from "@octopii/testing/transport-conformance";
 import { describe, it } from "vitest";
-import { preparePeers } from "../../internal/transport-common/test/support/peer-factory.js";
-import { createQuicTransport } from "../src/index.js";
-import { type Faults, faultySockets } from "./faulty-sockets.js";
-import { createCluster, getNodeOptions, repeatIfStalled } from "./support.js";
+import { preparePeers } from "../../internal/transport-common/test/support/peer-factory.ts";
+import { createQuicTransport } from "../src/index.ts";
+import { type Faults, faultySockets } from "./faulty-sockets.ts";
+import { createCluster, getNodeOptions, repeatIfStalled } from "./support.ts";
 
 const cluster = await createCluster("contract");
 const createPeerFactory = await preparePeers(cluster);

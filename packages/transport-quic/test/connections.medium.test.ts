@@ -3,10 +3,10 @@ import type { ResolveHost } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import type { UdpSockets } from "../src/dependencies.js";
-import { nodeUdpSockets } from "../src/io/udp-socket.js";
-import { getPort, plainSocket } from "./plain-socket.js";
-import { connectPair, createNodes, repeatIfStalled, text, toText, until } from "./support.js";
+import type { UdpSockets } from "../src/dependencies.ts";
+import { nodeUdpSockets } from "../src/io/udp-socket.ts";
+import { getPort, plainSocket } from "./plain-socket.ts";
+import { connectPair, createNodes, repeatIfStalled, text, toText, until } from "./support.ts";
 
 const nodes = createNodes();
 
@@ -313,7 +313,7 @@ describe("connecting", () => {
 
   it("suggests the TCP transport if the engine does not load", async () => {
     const loadEngine = () =>
-      import("../src/io/engine.js").then(({ loadNativeEngine }) =>
+      import("../src/io/engine.ts").then(({ loadNativeEngine }) =>
         loadNativeEngine(() => Promise.reject(new Error("no binary"))),
       );
     const transport = await nodes.node(1, {}, { loadEngine });

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { UdpSockets } from "../src/dependencies.js";
-import { nodeUdpSockets } from "../src/io/udp-socket.js";
-import { connectPair, createCluster, drain, echo, pattern, writeAll } from "./support.js";
+import type { UdpSockets } from "../src/dependencies.ts";
+import { nodeUdpSockets } from "../src/io/udp-socket.ts";
+import { connectPair, createCluster, drain, echo, pattern, writeAll } from "./support.ts";
 
 const cluster = await createCluster();
 const data = pattern(1024 * 1024);

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { UdpSocket, UdpSockets } from "../src/dependencies.js";
-import { nodeUdpSockets } from "../src/io/udp-socket.js";
+import type { UdpSocket, UdpSockets } from "../src/dependencies.ts";
+import { nodeUdpSockets } from "../src/io/udp-socket.ts";
 
 /** The faults to inject into outgoing datagrams. */
 export interface Faults {

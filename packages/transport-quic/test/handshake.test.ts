@@ -5,12 +5,12 @@ import type { Connection } from "@matrixai/quic/native/types.js";
 import { type IssuedCertificate, identifyForCluster } from "@octopii/certificates";
 import type { Identify, Listener, Transport } from "@octopii/interfaces";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { createQuicTransport } from "../src/index.js";
-import { nodeUdpSockets } from "../src/io/udp-socket.js";
-import type { QuicTransportDependencies } from "../src/quic-transport.js";
-import { getPort, plainSocket } from "./plain-socket.js";
-import { RawClient, type RawClientOptions } from "./raw-client.js";
-import { acceptAny, createCertificates, getRejection, steadyTime, until } from "./support.js";
+import { createQuicTransport } from "../src/index.ts";
+import { nodeUdpSockets } from "../src/io/udp-socket.ts";
+import type { QuicTransportDependencies } from "../src/quic-transport.ts";
+import { getPort, plainSocket } from "./plain-socket.ts";
+import { RawClient, type RawClientOptions } from "./raw-client.ts";
+import { acceptAny, createCertificates, getRejection, steadyTime, until } from "./support.ts";
 
 const { cluster, good, trusted, invalid } = await createCertificates();
 

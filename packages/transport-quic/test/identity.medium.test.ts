@@ -11,8 +11,8 @@ import type { Connection } from "@octopii/interfaces";
 import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { createQuicTransport } from "../src/index.js";
-import { nodeUdpSockets } from "../src/io/udp-socket.js";
+import { createQuicTransport } from "../src/index.ts";
+import { nodeUdpSockets } from "../src/io/udp-socket.ts";
 import {
   collectingLogger,
   createCluster,
@@ -20,7 +20,7 @@ import {
   getNodeOptions,
   turns,
   until,
-} from "./support.js";
+} from "./support.ts";
 
 const nodes = createNodes();
 const foreign = createNodes("lagoon");

@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { nodeUdpSockets } from "../src/io/udp-socket.js";
-import { faultySockets } from "./faulty-sockets.js";
-import { getPort, plainSocket } from "./plain-socket.js";
+import { nodeUdpSockets } from "../src/io/udp-socket.ts";
+import { faultySockets } from "./faulty-sockets.ts";
+import { getPort, plainSocket } from "./plain-socket.ts";
 import {
   connectPair,
   createNodes,
@@ -13,7 +13,7 @@ import {
   text,
   toText,
   until,
-} from "./support.js";
+} from "./support.ts";
 
 const nodes = createNodes();
 

@@ -1,8 +1,8 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Connection } from "@octopii/interfaces";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { createQuicTransport, type QuicTransportOptions } from "../src/index.js";
-import { type Faults, faultySockets } from "./faulty-sockets.js";
+import { createQuicTransport, type QuicTransportOptions } from "../src/index.ts";
+import { type Faults, faultySockets } from "./faulty-sockets.ts";
 import {
   type Cluster,
   connectPair,
@@ -20,7 +20,7 @@ import {
   waitForClose,
   withSteadyTimeout,
   writeAll,
-} from "./support.js";
+} from "./support.ts";
 
 let cluster: Cluster;
 

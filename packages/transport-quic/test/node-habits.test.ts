@@ -1,8 +1,8 @@
 import {
   testAsyncCallbacks,
   testByteValues,
-} from "../../internal/transport-common/test/support/node-habits.js";
-import { createNodes } from "./support.js";
+} from "../../internal/transport-common/test/support/node-habits.ts";
+import { createNodes } from "./support.ts";
 
 const nodes = createNodes();
 

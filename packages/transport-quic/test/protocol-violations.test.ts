@@ -1,10 +1,10 @@
 import type { Connection, Listener, Stream, Transport } from "@octopii/interfaces";
 import { transportCodes } from "@octopii/transport-common";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import type { UdpSocket, UdpSocketOptions } from "../src/dependencies.js";
-import { createQuicTransport } from "../src/index.js";
-import { nodeUdpSockets } from "../src/io/udp-socket.js";
-import { RawClient } from "./raw-client.js";
+import type { UdpSocket, UdpSocketOptions } from "../src/dependencies.ts";
+import { createQuicTransport } from "../src/index.ts";
+import { nodeUdpSockets } from "../src/io/udp-socket.ts";
+import { RawClient } from "./raw-client.ts";
 import {
   type Cluster,
   collectingLogger,
@@ -15,7 +15,7 @@ import {
   text,
   toText,
   until,
-} from "./support.js";
+} from "./support.ts";
 
 let cluster: Cluster;
 let server: Transport;

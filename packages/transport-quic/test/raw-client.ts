@@ -3,10 +3,10 @@ import type { Quiche } from "@matrixai/quic/native/quiche.js";
 import type { Connection } from "@matrixai/quic/native/types.js";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { parseSocketAddress } from "@octopii/transport-common";
-import type { EngineConnection, EngineError, UdpSocket } from "../src/dependencies.js";
-import { loadNativeEngine } from "../src/io/engine.js";
-import { nodeUdpSockets } from "../src/io/udp-socket.js";
-import { until } from "./support.js";
+import type { EngineConnection, EngineError, UdpSocket } from "../src/dependencies.ts";
+import { loadNativeEngine } from "../src/io/engine.ts";
+import { nodeUdpSockets } from "../src/io/udp-socket.ts";
+import { until } from "./support.ts";
 
 export interface RawClientOptions {
   readonly applicationProtocol?: string;

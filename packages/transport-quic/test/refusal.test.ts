@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import type { EngineConnection, QuicEngine } from "../src/dependencies.js";
-import { loadNativeEngine } from "../src/index.js";
-import { measureHandshakePackets } from "../src/wire/packet.js";
-import { RawClient } from "./raw-client.js";
-import { createNodes, getNodeOptions, until } from "./support.js";
+import type { EngineConnection, QuicEngine } from "../src/dependencies.ts";
+import { loadNativeEngine } from "../src/index.ts";
+import { measureHandshakePackets } from "../src/wire/packet.ts";
+import { RawClient } from "./raw-client.ts";
+import { createNodes, getNodeOptions, until } from "./support.ts";
 
 const nodes = createNodes();
 const refuse = (): string => "not a member";

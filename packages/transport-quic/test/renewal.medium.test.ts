@@ -2,9 +2,9 @@ import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Connection, Stream } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import type { EngineConnection, EngineSettings, QuicEngine } from "../src/dependencies.js";
-import { loadNativeEngine, type QuicTransportOptions } from "../src/index.js";
-import { type Faults, faultySockets } from "./faulty-sockets.js";
+import type { EngineConnection, EngineSettings, QuicEngine } from "../src/dependencies.ts";
+import { loadNativeEngine, type QuicTransportOptions } from "../src/index.ts";
+import { type Faults, faultySockets } from "./faulty-sockets.ts";
 import {
   createNodes,
   drain,
@@ -16,7 +16,7 @@ import {
   toText,
   until,
   writeAll,
-} from "./support.js";
+} from "./support.ts";
 
 const nodes = createNodes();
 /** A renewal starts after 1,500 packets. A piece takes about 43. */

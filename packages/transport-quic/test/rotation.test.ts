@@ -1,10 +1,10 @@
 import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import type { QuicEngine, UdpSockets } from "../src/dependencies.js";
-import type { QuicTransportOptions } from "../src/options.js";
-import { createQuicTransport } from "../src/quic-transport.js";
-import { fakeEngine } from "./simulation/fake-engine.js";
-import { createCluster, getNodeOptions } from "./support.js";
+import type { QuicEngine, UdpSockets } from "../src/dependencies.ts";
+import type { QuicTransportOptions } from "../src/options.ts";
+import { createQuicTransport } from "../src/quic-transport.ts";
+import { fakeEngine } from "./simulation/fake-engine.ts";
+import { createCluster, getNodeOptions } from "./support.ts";
 
 const cluster = await createCluster("rotation");
 const [first, second, third] = await Promise.all(

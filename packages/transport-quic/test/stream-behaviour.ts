@@ -12,7 +12,7 @@ import {
   until,
   waitForClose,
   writeAll,
-} from "./support.js";
+} from "./support.ts";
 
 /** Both ends of a connection, created for each test. */
 export interface StreamPair {

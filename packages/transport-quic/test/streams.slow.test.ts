@@ -1,7 +1,7 @@
 import { beforeAll } from "vitest";
-import { quicTransportDefaults } from "../src/index.js";
-import { testStreams } from "./stream-behaviour.js";
-import { type Cluster, connectPair, createCluster } from "./support.js";
+import { quicTransportDefaults } from "../src/index.ts";
+import { testStreams } from "./stream-behaviour.ts";
+import { type Cluster, connectPair, createCluster } from "./support.ts";
 
 let cluster: Cluster;
 

@@ -1,10 +1,10 @@
-import { createPairConnector, Nodes } from "../../internal/transport-common/test/support/nodes.js";
-import { createQuicTransport } from "../src/index.js";
+import { createPairConnector, Nodes } from "../../internal/transport-common/test/support/nodes.ts";
+import { createQuicTransport } from "../src/index.ts";
 
-export * from "../../internal/transport-common/test/support/cluster.js";
-export * from "../../internal/transport-common/test/support/nodes.js";
-export * from "../../internal/transport-common/test/support/stalls.js";
-export * from "../../internal/transport-common/test/support/streams.js";
+export * from "../../internal/transport-common/test/support/cluster.ts";
+export * from "../../internal/transport-common/test/support/nodes.ts";
+export * from "../../internal/transport-common/test/support/stalls.ts";
+export * from "../../internal/transport-common/test/support/streams.ts";
 
 export const connectPair = createPairConnector(createQuicTransport);
 export const createNodes = (clusterName?: string) => new Nodes(createQuicTransport, clusterName);

@@ -1,8 +1,8 @@
 import quiche from "@matrixai/quic/native/quiche.js";
 import type { Stream } from "@octopii/interfaces";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createQuicTransport, loadNativeEngine } from "../src/index.js";
-import { createCluster, getNodeOptions, until } from "./support.js";
+import { createQuicTransport, loadNativeEngine } from "../src/index.ts";
+import { createCluster, getNodeOptions, until } from "./support.ts";
 
 it("serves a stream beside 63 unread ones after the first credit is spent", async () => {
   const windowBytes = 32 * 1024;

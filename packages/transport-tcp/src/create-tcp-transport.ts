@@ -1,9 +1,9 @@
 import { aDuplexTransport, anything, checkDependencies } from "@octopii/common";
 import type { ResolveHost, RotatingTransport } from "@octopii/interfaces";
-import type { TcpTransportDependencies } from "./dependencies.js";
-import { NodeTlsSockets } from "./io/tls-sockets.js";
-import { resolveTcpTransportOptions, type TcpTransportOptions } from "./options.js";
-import { TcpTransport } from "./tcp-transport.js";
+import type { TcpTransportDependencies } from "./dependencies.ts";
+import { NodeTlsSockets } from "./io/tls-sockets.ts";
+import { resolveTcpTransportOptions, type TcpTransportOptions } from "./options.ts";
+import { TcpTransport } from "./tcp-transport.ts";
 
 /**
  * Creates a transport over TCP with mutual TLS 1.3. No socket is opened until `listen()` or

@@ -4,5 +4,5 @@
  * @packageDocumentation
  */
 
-export { createTcpTransport } from "./create-tcp-transport.js";
-export { type TcpTransportOptions, tcpTransportDefaults } from "./options.js";
+export { createTcpTransport } from "./create-tcp-transport.ts";
+export { type TcpTransportOptions, tcpTransportDefaults } from "./options.ts";

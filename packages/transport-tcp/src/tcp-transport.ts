@@ -17,9 +17,9 @@ import type {
   TlsServer,
   TlsSocket,
   TlsSockets,
-} from "./dependencies.js";
-import type { TcpTransportConfig } from "./options.js";
-import { TcpConnection, type TcpConnectionOwner, toDialError } from "./session/tcp-connection.js";
+} from "./dependencies.ts";
+import type { TcpTransportConfig } from "./options.ts";
+import { TcpConnection, type TcpConnectionOwner, toDialError } from "./session/tcp-connection.ts";
 
 /** The ALPN protocol name (RFC 7301). An incompatible protocol change requires a new name. */
 export const applicationProtocol: string = "octopii-tcp/1";

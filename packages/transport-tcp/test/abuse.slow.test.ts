@@ -4,9 +4,9 @@ import { connect as connectTls } from "node:tls";
 import type { Connection, Scheduler, Stream } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
-import { createTcpTransport, type TcpTransportOptions } from "../src/index.js";
-import { encodeHello, encodeOpen, frameTypes } from "../src/wire/frame.js";
-import { frame, parseTarget, RawPeer } from "./raw-peer.js";
+import { createTcpTransport, type TcpTransportOptions } from "../src/index.ts";
+import { encodeHello, encodeOpen, frameTypes } from "../src/wire/frame.ts";
+import { frame, parseTarget, RawPeer } from "./raw-peer.ts";
 import {
   type Cluster,
   collectingLogger,
@@ -18,7 +18,7 @@ import {
   text,
   toText,
   until,
-} from "./support.js";
+} from "./support.ts";
 
 let cluster: Cluster;
 const logger = collectingLogger();

@@ -1,10 +1,10 @@
 import type { Connection, Scheduler, StreamClose } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import { expect, it } from "vitest";
-import { createTcpTransport } from "../src/index.js";
-import { encodeClose, encodeOpen, frameTypes } from "../src/wire/frame.js";
-import { frame, RawPeer } from "./raw-peer.js";
-import { createCluster, getNodeOptions, text, toText, until } from "./support.js";
+import { createTcpTransport } from "../src/index.ts";
+import { encodeClose, encodeOpen, frameTypes } from "../src/wire/frame.ts";
+import { frame, RawPeer } from "./raw-peer.ts";
+import { createCluster, getNodeOptions, text, toText, until } from "./support.ts";
 
 it("delivers data that arrives in the same chunk as the peer's close", async () => {
   const cluster = await createCluster();

@@ -1,6 +1,6 @@
 // A worker of node:cluster that listens on the given address, and reports it or the error.
 import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
-import { createTcpTransport } from "../src/index.js";
+import { createTcpTransport } from "../src/index.ts";
 
 const cluster = "reef";
 const authority = await createAuthority({ cluster });

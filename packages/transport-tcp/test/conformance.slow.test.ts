@@ -6,9 +6,9 @@ import {
   testTransport,
 } from "@octopii/testing/transport-conformance";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { preparePeers } from "../../internal/transport-common/test/support/peer-factory.js";
-import { createTcpTransport } from "../src/index.js";
-import { createCluster, getNodeOptions, steadyTime } from "./support.js";
+import { preparePeers } from "../../internal/transport-common/test/support/peer-factory.ts";
+import { createTcpTransport } from "../src/index.ts";
+import { createCluster, getNodeOptions, steadyTime } from "./support.ts";
 
 const cluster = await createCluster("contract");
 const createPeerFactory = await preparePeers(cluster);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { RawPeer } from "./raw-peer.js";
+import { RawPeer } from "./raw-peer.ts";
 import {
   connectPair,
   createNodes,
@@ -17,7 +17,7 @@ import {
   until,
   waitForClose,
   writeAll,
-} from "./support.js";
+} from "./support.ts";
 
 const nodes = createNodes();
 

@@ -7,12 +7,12 @@ import {
   testTransport,
 } from "@octopii/testing/transport-conformance";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { preparePeers } from "../../internal/transport-common/test/support/peer-factory.js";
+import { preparePeers } from "../../internal/transport-common/test/support/peer-factory.ts";
 import {
   createDuplexPair,
   PlainDuplexTransport,
-} from "../../internal/transport-common/test/support/plain-duplex.js";
-import { createNodes, steadyTime } from "./support.js";
+} from "../../internal/transport-common/test/support/plain-duplex.ts";
+import { createNodes, steadyTime } from "./support.ts";
 
 const nodes = createNodes();
 const listening = { address: "pipe:0", onConnection: () => undefined };

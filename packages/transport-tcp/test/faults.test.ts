@@ -2,11 +2,11 @@ import { X509Certificate } from "node:crypto";
 import { createManualTime, createRandom } from "@octopii/testing";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import type { TlsServer, TlsSocket, TlsSockets } from "../src/dependencies.js";
-import { resolveTcpTransportOptions } from "../src/options.js";
-import { TcpTransport } from "../src/tcp-transport.js";
-import { encodeHello } from "../src/wire/frame.js";
-import { collectingLogger, createCluster, getNodeOptions } from "./support.js";
+import type { TlsServer, TlsSocket, TlsSockets } from "../src/dependencies.ts";
+import { resolveTcpTransportOptions } from "../src/options.ts";
+import { TcpTransport } from "../src/tcp-transport.ts";
+import { encodeHello } from "../src/wire/frame.ts";
+import { collectingLogger, createCluster, getNodeOptions } from "./support.ts";
 
 const options = await getNodeOptions(await createCluster(), 1);
 const microtasks = async (): Promise<void> => {

@@ -4,8 +4,8 @@ import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { type IssuedCertificate, identifyForCluster } from "@octopii/certificates";
 import type { Identify, Listener, TlsCredentials, Transport } from "@octopii/interfaces";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { createTcpTransport } from "../src/index.js";
-import { parseTarget } from "./raw-peer.js";
+import { createTcpTransport } from "../src/index.ts";
+import { parseTarget } from "./raw-peer.ts";
 import {
   acceptAny,
   createCertificates,
@@ -13,7 +13,7 @@ import {
   steadyTime,
   turns,
   until,
-} from "./support.js";
+} from "./support.ts";
 
 const { cluster, good, trusted, invalid } = await createCertificates();
 

@@ -2,9 +2,9 @@ import { describe } from "vitest";
 import {
   testAsyncCallbacks,
   testByteValues,
-} from "../../internal/transport-common/test/support/node-habits.js";
-import { PlainDuplexTransport } from "../../internal/transport-common/test/support/plain-duplex.js";
-import { createNodes } from "./support.js";
+} from "../../internal/transport-common/test/support/node-habits.ts";
+import { PlainDuplexTransport } from "../../internal/transport-common/test/support/plain-duplex.ts";
+import { createNodes } from "./support.ts";
 
 const nodes = createNodes();
 

@@ -1,15 +1,15 @@
 import type { Connection, Listener, Stream, Transport } from "@octopii/interfaces";
 import { transportCodes } from "@octopii/transport-common";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { createTcpTransport } from "../src/index.js";
+import { createTcpTransport } from "../src/index.ts";
 import {
   encodeOpen,
   encodePing,
   frameFormat,
   frameTypes,
   helloVersion,
-} from "../src/wire/frame.js";
-import { frame, RawPeer } from "./raw-peer.js";
+} from "../src/wire/frame.ts";
+import { frame, RawPeer } from "./raw-peer.ts";
 import {
   type Cluster,
   collectingLogger,
@@ -17,7 +17,7 @@ import {
   getNodeOptions,
   turns,
   until,
-} from "./support.js";
+} from "./support.ts";
 
 let cluster: Cluster;
 let server: Transport;

@@ -2,9 +2,9 @@ import type { Socket } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { parseSocketAddress } from "@octopii/transport-common";
-import { encodeHeader, encodeHello, frameHeaderBytes, type Hello } from "../src/wire/frame.js";
-import { type FrameHandler, FrameReader, type FrameReaderOwner } from "../src/wire/frame-reader.js";
-import { until } from "./support.js";
+import { encodeHeader, encodeHello, frameHeaderBytes, type Hello } from "../src/wire/frame.ts";
+import { type FrameHandler, FrameReader, type FrameReaderOwner } from "../src/wire/frame-reader.ts";
+import { until } from "./support.ts";
 
 const goodHello: Hello = {
   maxFrameBytes: 65_536,

@@ -1,8 +1,8 @@
 import { existsSync, linkSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
-import { createTcpTransport } from "../src/index.js";
-import { createCluster, getNodeOptions } from "./support.js";
+import { createTcpTransport } from "../src/index.ts";
+import { createCluster, getNodeOptions } from "./support.ts";
 
 const directory = mkdtempSync(`${tmpdir()}/octopii-`);
 const transport = createTcpTransport(await getNodeOptions(await createCluster(), 1));

@@ -1,6 +1,6 @@
 import type { Stream } from "@octopii/interfaces";
 import { expect, it } from "vitest";
-import { connectPair, createCluster, until } from "./support.js";
+import { connectPair, createCluster, until } from "./support.ts";
 
 it("keeps a stream's data intact when another stream's data is transferred", async () => {
   const pair = await connectPair(await createCluster());

@@ -1,8 +1,8 @@
 import type { Connection, Scheduler } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import { describe, expect, it } from "vitest";
-import { createTcpTransport } from "../src/index.js";
-import { createCluster, getNodeOptions } from "./support.js";
+import { createTcpTransport } from "../src/index.ts";
+import { createCluster, getNodeOptions } from "./support.ts";
 
 describe("a write", () => {
   it("is sent in the same event loop turn, also from outside the stream's callbacks", async () => {

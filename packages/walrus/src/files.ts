@@ -1,5 +1,5 @@
 import type { File, FileSystem } from "@octopii/interfaces";
-import { asWalrusError, ioError } from "./errors.js";
+import { asWalrusError, ioError } from "./errors.ts";
 
 /** Fills `bytes` from `position`, and throws on a short read. */
 export async function readExactly(

@@ -4,12 +4,12 @@
  *
  * @packageDocumentation
  */
-export { isWalrusError, WalrusError } from "./errors.js";
-export { openWalrus, prepareWalrus } from "./open-walrus.js";
+export { isWalrusError, WalrusError } from "./errors.ts";
+export { openWalrus, prepareWalrus } from "./open-walrus.ts";
 export {
   resolveWalrusOptions,
   type WalrusConfig,
   type WalrusOptions,
   walrusDefaults,
-} from "./options.js";
-export type { Cursor, Walrus, WalrusDependencies, WalrusEntry, WalrusStatus } from "./types.js";
+} from "./options.ts";
+export type { Cursor, Walrus, WalrusDependencies, WalrusEntry, WalrusStatus } from "./types.ts";

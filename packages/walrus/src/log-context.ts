@@ -1,16 +1,16 @@
 import type { Clock, FileLock, Logger, Scheduler } from "@octopii/interfaces";
-import type { WalrusConfig } from "./options.js";
-import type { ChangeNotifier } from "./read/change-notifier.js";
-import type { LogReader } from "./read/log-reader.js";
-import type { SegmentFiles } from "./read/segment-files.js";
-import type { UnacceptedLoss } from "./recovery/unaccepted-loss.js";
-import type { LogState } from "./state/log-state.js";
-import type { TopicIndex } from "./state/topic-index.js";
-import type { ReadOptions, WalrusEntry, WalrusStatus } from "./types.js";
-import type { DirectoryDependencies } from "./write/atomic-file.js";
-import type { CommitQueue } from "./write/commit-queue.js";
-import type { DiskLimits } from "./write/disk-limits.js";
-import type { SegmentWriter } from "./write/segment-writer.js";
+import type { WalrusConfig } from "./options.ts";
+import type { ChangeNotifier } from "./read/change-notifier.ts";
+import type { LogReader } from "./read/log-reader.ts";
+import type { SegmentFiles } from "./read/segment-files.ts";
+import type { UnacceptedLoss } from "./recovery/unaccepted-loss.ts";
+import type { LogState } from "./state/log-state.ts";
+import type { TopicIndex } from "./state/topic-index.ts";
+import type { ReadOptions, WalrusEntry, WalrusStatus } from "./types.ts";
+import type { DirectoryDependencies } from "./write/atomic-file.ts";
+import type { CommitQueue } from "./write/commit-queue.ts";
+import type { DiskLimits } from "./write/disk-limits.ts";
+import type { SegmentWriter } from "./write/segment-writer.ts";
 
 /** The options and dependencies of a log, after defaults. */
 export interface LogDependencies extends DirectoryDependencies {

@@ -9,9 +9,9 @@ import {
   text,
 } from "@octopii/common";
 import type { OptionTable, Rules } from "@octopii/interfaces";
-import { WalrusError } from "./errors.js";
-import { logIdBytes } from "./format/format.js";
-import type { AppendOptions, CursorOptions, ReadOptions, TailOptions } from "./types.js";
+import { WalrusError } from "./errors.ts";
+import { logIdBytes } from "./format/format.ts";
+import type { AppendOptions, CursorOptions, ReadOptions, TailOptions } from "./types.ts";
 
 const kib = 1024;
 const mib = 1024 * kib;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { dumpWalrus, inspectWalrus, repairWalrus, verifyWalrus } from "../src/tools/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import { dumpWalrus, inspectWalrus, repairWalrus, verifyWalrus } from "../src/tools/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const bytes = new Uint8Array(1);
 const open = () => openWalrus({ directory: "/log" }, { fileSystem: new CrashDisk() });

@@ -5,9 +5,9 @@ import {
   openWalrus,
   type Walrus,
   type WalrusOptions,
-} from "../src/index.js";
-import { rest as turns } from "./support/calls.js";
-import { CrashDisk, seededRandom } from "./support/crash-disk.js";
+} from "../src/index.ts";
+import { rest as turns } from "./support/calls.ts";
+import { CrashDisk, seededRandom } from "./support/crash-disk.ts";
 
 const segmentBytes = 4096;
 const appended = 150;

@@ -1,8 +1,8 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, it, vi } from "vitest";
-import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { follow, rest } from "./support/calls.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { follow, rest } from "./support/calls.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const segmentBytes = 4096;
 const payload = new Uint8Array(500);

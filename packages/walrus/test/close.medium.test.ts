@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { CrashDisk, seededRandom } from "./support/crash-disk.js";
+import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { CrashDisk, seededRandom } from "./support/crash-disk.ts";
 
 const options: WalrusOptions = {
   directory: "/log",

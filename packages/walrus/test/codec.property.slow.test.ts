@@ -1,14 +1,14 @@
 import { toDataView } from "@octopii/common";
 import * as fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
-import { getUint64, setUint64 } from "../src/format/bytes.js";
-import { FrameKind, frameHeaderBytes, RecordType } from "../src/format/format.js";
-import { type Hasher, openHasher } from "../src/format/hasher.js";
-import { decodeSegmentHeader, encodeSegmentHeader } from "../src/format/segment-header.js";
-import { FrameScanner } from "../src/recovery/frame-scanner.js";
-import { ScanWindow, windowBytes } from "../src/recovery/scan-window.js";
-import { FrameBuilder } from "../src/write/frame-builder.js";
-import { FrameRecords } from "../src/write/frame-records.js";
+import { getUint64, setUint64 } from "../src/format/bytes.ts";
+import { FrameKind, frameHeaderBytes, RecordType } from "../src/format/format.ts";
+import { type Hasher, openHasher } from "../src/format/hasher.ts";
+import { decodeSegmentHeader, encodeSegmentHeader } from "../src/format/segment-header.ts";
+import { FrameScanner } from "../src/recovery/frame-scanner.ts";
+import { ScanWindow, windowBytes } from "../src/recovery/scan-window.ts";
+import { FrameBuilder } from "../src/write/frame-builder.ts";
+import { FrameRecords } from "../src/write/frame-records.ts";
 
 let hasher: Hasher;
 beforeAll(async () => {

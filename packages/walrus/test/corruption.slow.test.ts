@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { WalrusErrorCode } from "../src/errors.js";
-import { isWalrusError, openWalrus } from "../src/index.js";
-import { repairWalrus, verifyWalrus } from "../src/tools/index.js";
-import type { BatchOperation } from "../src/types.js";
-import { CrashDisk, seededRandom } from "./support/crash-disk.js";
-import { describeLog, Model, payload } from "./support/model.js";
+import type { WalrusErrorCode } from "../src/errors.ts";
+import { isWalrusError, openWalrus } from "../src/index.ts";
+import { repairWalrus, verifyWalrus } from "../src/tools/index.ts";
+import type { BatchOperation } from "../src/types.ts";
+import { CrashDisk, seededRandom } from "./support/crash-disk.ts";
+import { describeLog, Model, payload } from "./support/model.ts";
 
 const options = { directory: "/log", segmentBytes: 4096 };
 

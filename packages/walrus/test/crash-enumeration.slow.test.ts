@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { CrashDisk, seededRandom } from "./support/crash-disk.js";
-import type { Agreement } from "./support/dropped-front.js";
-import { describeLog, payload } from "./support/model.js";
-import { WorkloadRun } from "./support/workload-run.js";
-import { type Burst, droppingWorkloads, smallLog, workloads } from "./support/workloads.js";
+import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { CrashDisk, seededRandom } from "./support/crash-disk.ts";
+import type { Agreement } from "./support/dropped-front.ts";
+import { describeLog, payload } from "./support/model.ts";
+import { WorkloadRun } from "./support/workload-run.ts";
+import { type Burst, droppingWorkloads, smallLog, workloads } from "./support/workloads.ts";
 
 /**
  * Up to `combined` unsynced changes are tried in every combination. Beyond that, all prefixes and

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const tenEntries = { topic: "a", append: Array.from({ length: 10 }, () => new Uint8Array(1)) };
 

@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { type Cursor, openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { follow, rest } from "./support/calls.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { type Cursor, openWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { follow, rest } from "./support/calls.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 async function open(
   options: Partial<WalrusOptions> = {},

@@ -1,8 +1,8 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { ChangeNotifier } from "../src/read/change-notifier.js";
-import { batchLimits } from "../src/read/log-reader.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import { ChangeNotifier } from "../src/read/change-notifier.ts";
+import { batchLimits } from "../src/read/log-reader.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const jobs = (count: number) => ({ topic: "a", append: Array(count).fill(Buffer.from("7")) });
 

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { openWalrus } from "../src/index.js";
-import type { CursorOptions } from "../src/types.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import type { CursorOptions } from "../src/types.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 async function begin(options: CursorOptions = {}) {
   const disk = new CrashDisk();

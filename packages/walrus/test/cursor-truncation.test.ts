@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { rest } from "./support/calls.js";
-import { CrashDisk, type Operation } from "./support/crash-disk.js";
+import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { rest } from "./support/calls.ts";
+import { CrashDisk, type Operation } from "./support/crash-disk.ts";
 
 async function open(
   options: Partial<WalrusOptions> = {},

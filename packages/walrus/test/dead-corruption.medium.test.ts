@@ -1,9 +1,9 @@
 import { noopLogger } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { openWalrus, type Walrus } from "../src/index.js";
-import { repairWalrus, verifyWalrus } from "../src/tools/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus, type Walrus } from "../src/index.ts";
+import { repairWalrus, verifyWalrus } from "../src/tools/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 /** Corruption of live and dead data in a log of several segments. */
 

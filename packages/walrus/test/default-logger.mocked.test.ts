@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 test("prints a warning to stderr by default", async () => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { maxTopicId, recordHeaderBytes } from "../src/format/format.js";
-import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { LogState } from "../src/state/log-state.js";
-import { type DumpedRecord, dumpWalrus, inspectWalrus, repairWalrus } from "../src/tools/index.js";
-import { segment } from "./support/closed-log.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { describeLog, payload } from "./support/model.js";
+import { maxTopicId, recordHeaderBytes } from "../src/format/format.ts";
+import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { LogState } from "../src/state/log-state.ts";
+import { type DumpedRecord, dumpWalrus, inspectWalrus, repairWalrus } from "../src/tools/index.ts";
+import { segment } from "./support/closed-log.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { describeLog, payload } from "./support/model.ts";
 
 const open = (fileSystem = new CrashDisk(), options: Partial<WalrusOptions> = {}) =>
   openWalrus({ directory: "/log", segmentBytes: 4096, ...options }, { fileSystem });

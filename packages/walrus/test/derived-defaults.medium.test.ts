@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { resolveWalrusOptions, type WalrusOptions } from "../src/options.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import { resolveWalrusOptions, type WalrusOptions } from "../src/options.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const directory = "/log";
 

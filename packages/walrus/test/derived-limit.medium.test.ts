@@ -1,8 +1,8 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { createSimulation } from "@octopii/testing";
 import { beforeAll, describe, expect, it } from "vitest";
-import { openWalrus, prepareWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { follow } from "./support/calls.js";
+import { openWalrus, prepareWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { follow } from "./support/calls.ts";
 
 const kib = 1024;
 const entry = new Uint8Array(2 * kib);

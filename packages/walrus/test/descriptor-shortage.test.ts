@@ -1,8 +1,8 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { expect, test } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { CrashDisk, type Operation } from "./support/crash-disk.js";
-import { payload } from "./support/model.js";
+import { openWalrus } from "../src/index.ts";
+import { CrashDisk, type Operation } from "./support/crash-disk.ts";
+import { payload } from "./support/model.ts";
 
 const options = { directory: "/log", segmentBytes: 4096 };
 const failed = { code: "OCTOPII_WALRUS_IO_FAILED", outcome: "failed", cause: { code: "EMFILE" } };

@@ -1,7 +1,7 @@
 import { describe, expect, it, test } from "vitest";
-import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { follow, rest } from "./support/calls.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { follow, rest } from "./support/calls.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const segmentBytes = 4096;
 const modes = ["wait", "reject"] as const;

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { type DumpedRecord, dumpWalrus } from "../src/tools/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import { type DumpedRecord, dumpWalrus } from "../src/tools/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const error = new RangeError("no more");
 

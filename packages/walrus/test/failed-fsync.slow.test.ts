@@ -1,11 +1,11 @@
 import { expect, test, vi } from "vitest";
-import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { repairWalrus } from "../src/tools/index.js";
-import { follow, rest } from "./support/calls.js";
-import { CrashDisk, seededRandom } from "./support/crash-disk.js";
-import { describeLog, payload } from "./support/model.js";
-import { WorkloadRun } from "./support/workload-run.js";
-import { smallLog, workloads } from "./support/workloads.js";
+import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { repairWalrus } from "../src/tools/index.ts";
+import { follow, rest } from "./support/calls.ts";
+import { CrashDisk, seededRandom } from "./support/crash-disk.ts";
+import { describeLog, payload } from "./support/model.ts";
+import { WorkloadRun } from "./support/workload-run.ts";
+import { smallLog, workloads } from "./support/workloads.ts";
 
 /*
  * After a failed fsync, some kernels mark the affected pages as clean. The data stays readable, but

@@ -5,12 +5,12 @@ import { toDataView } from "@octopii/common";
 import { nodeFileSystem } from "@octopii/system";
 import { createSimulation } from "@octopii/testing";
 import { afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { openHasher } from "../src/format/hasher.js";
-import { openWalrus, prepareWalrus, type WalrusOptions } from "../src/index.js";
-import { closedLog } from "./support/closed-log.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { payload } from "./support/model.js";
-import { snapshotDirectory, snapshotSimulatedDirectory } from "./support/snapshot.js";
+import { openHasher } from "../src/format/hasher.ts";
+import { openWalrus, prepareWalrus, type WalrusOptions } from "../src/index.ts";
+import { closedLog } from "./support/closed-log.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { payload } from "./support/model.ts";
+import { snapshotDirectory, snapshotSimulatedDirectory } from "./support/snapshot.ts";
 
 const segment = "0000000000000001.wal";
 

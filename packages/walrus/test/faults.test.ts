@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { openWalrus, type Walrus } from "../src/index.js";
-import { CrashDisk, type Operation, seededRandom } from "./support/crash-disk.js";
-import { describeLog, payload } from "./support/model.js";
+import { openWalrus, type Walrus } from "../src/index.ts";
+import { CrashDisk, type Operation, seededRandom } from "./support/crash-disk.ts";
+import { describeLog, payload } from "./support/model.ts";
 
 const options = { directory: "/log", segmentBytes: 4096 };
 const failure = (code: string): Error =>

@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
-import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { payload } from "./support/model.js";
+import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { payload } from "./support/model.ts";
 
 async function open(
   options: Partial<WalrusOptions> = {},

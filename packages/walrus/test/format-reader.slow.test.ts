@@ -1,13 +1,13 @@
 import { beforeAll, expect, test } from "vitest";
 import openXxhash from "xxhash-wasm";
-import { openWalrus } from "../src/index.js";
-import { verifyWalrus } from "../src/tools/index.js";
-import { CrashDisk, seededRandom } from "./support/crash-disk.js";
-import { type Directory, FormatReader } from "./support/format-reader/log.js";
-import { Corruption, type Xxh64 } from "./support/format-reader/segment.js";
-import { describeLog, describeTopic } from "./support/model.js";
-import { WorkloadRun } from "./support/workload-run.js";
-import { smallLog, workloads } from "./support/workloads.js";
+import { openWalrus } from "../src/index.ts";
+import { verifyWalrus } from "../src/tools/index.ts";
+import { CrashDisk, seededRandom } from "./support/crash-disk.ts";
+import { type Directory, FormatReader } from "./support/format-reader/log.ts";
+import { Corruption, type Xxh64 } from "./support/format-reader/segment.ts";
+import { describeLog, describeTopic } from "./support/model.ts";
+import { WorkloadRun } from "./support/workload-run.ts";
+import { smallLog, workloads } from "./support/workloads.ts";
 
 /*
  * Reads logs with an independent reader written from packages/walrus/FORMAT.md alone. If the

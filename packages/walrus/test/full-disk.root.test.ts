@@ -2,8 +2,8 @@ import { spawnSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { openWalrus, type WalrusOptions } from "../src/index.js";
-import { describeLog, payload } from "./support/model.js";
+import { openWalrus, type WalrusOptions } from "../src/index.ts";
+import { describeLog, payload } from "./support/model.ts";
 
 let directory: string;
 beforeEach(async () => {

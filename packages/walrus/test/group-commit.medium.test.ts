@@ -1,7 +1,7 @@
 import type { FileSystem, Scheduler } from "@octopii/interfaces";
 import { expect, test } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 /** A scheduler whose turns the test advances by hand. */
 class Turns implements Scheduler {

@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
-import { FrameKind, RecordType, recordHeaderBytes } from "../src/format/format.js";
-import { Hasher, hasherBytes, openHasher, scratchBytes } from "../src/format/hasher.js";
-import { RecordHasher } from "../src/format/record-hasher.js";
-import { openFallback, openXxhash, type Xxhash } from "../src/io/xxhash.js";
-import { FrameBuilder } from "../src/write/frame-builder.js";
-import { checksummedRecord } from "./support/checksummed-record.js";
+import { FrameKind, RecordType, recordHeaderBytes } from "../src/format/format.ts";
+import { Hasher, hasherBytes, openHasher, scratchBytes } from "../src/format/hasher.ts";
+import { RecordHasher } from "../src/format/record-hasher.ts";
+import { openFallback, openXxhash, type Xxhash } from "../src/io/xxhash.ts";
+import { FrameBuilder } from "../src/write/frame-builder.ts";
+import { checksummedRecord } from "./support/checksummed-record.ts";
 
 const checksumSeed = 0x1234_5678_9abc_def0n;
 let hasher: Hasher;

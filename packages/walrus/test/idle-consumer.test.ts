@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { openWalrus, type Walrus } from "../src/index.js";
-import { follow, rest } from "./support/calls.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus, type Walrus } from "../src/index.ts";
+import { follow, rest } from "./support/calls.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const payload = new Uint8Array(1000);
 /** Does not fit after twelve short payloads. */

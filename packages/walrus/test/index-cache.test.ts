@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { openHasher } from "../src/format/hasher.js";
-import { IndexCache } from "../src/read/index-cache.js";
-import type { SegmentFiles } from "../src/read/segment-files.js";
-import { EntryTable } from "../src/state/entry-table.js";
+import { openHasher } from "../src/format/hasher.ts";
+import { IndexCache } from "../src/read/index-cache.ts";
+import type { SegmentFiles } from "../src/read/segment-files.ts";
+import { EntryTable } from "../src/state/entry-table.ts";
 
 test("accounts for the fixed overhead of many single-entry tables", async () => {
   const capacity = 1024 * 1024;

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { openWalrus, type Walrus } from "../src/index.js";
-import type { DumpReport } from "../src/tools/dump.js";
-import { type DumpedRecord, dumpWalrus, inspectWalrus, verifyWalrus } from "../src/tools/index.js";
-import type { ToolDependencies } from "../src/tools/log-directory.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus, type Walrus } from "../src/index.ts";
+import type { DumpReport } from "../src/tools/dump.ts";
+import { type DumpedRecord, dumpWalrus, inspectWalrus, verifyWalrus } from "../src/tools/index.ts";
+import type { ToolDependencies } from "../src/tools/log-directory.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const mib = 1024 * 1024;
 

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { setTimeout } from "node:timers/promises";
 import { nodeFileSystem } from "@octopii/system";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { openWalrus, type Walrus } from "../src/index.js";
-import { payload } from "./support/model.js";
+import { openWalrus, type Walrus } from "../src/index.ts";
+import { payload } from "./support/model.ts";
 
 let root: string;
 let directory: string;

@@ -1,10 +1,10 @@
 import { toDataView } from "@octopii/common";
 import { expect, test } from "vitest";
-import { setUint64 } from "../src/format/bytes.js";
-import { openHasher } from "../src/format/hasher.js";
-import { openWalrus } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { describeLog, payload } from "./support/model.js";
+import { setUint64 } from "../src/format/bytes.ts";
+import { openHasher } from "../src/format/hasher.ts";
+import { openWalrus } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { describeLog, payload } from "./support/model.ts";
 
 const options = { directory: "/log", segmentBytes: 4096 };
 const path = (number: number): string => `/log/${String(number).padStart(16, "0")}.wal`;

@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { RecordType } from "../src/format/format.js";
-import { openWalrus, type Walrus } from "../src/index.js";
-import { SegmentTable } from "../src/state/segment-table.js";
-import { TopicIndex } from "../src/state/topic-index.js";
-import { FrameRecords } from "../src/write/frame-records.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { describeLog, Model, payload } from "./support/model.js";
+import { RecordType } from "../src/format/format.ts";
+import { openWalrus, type Walrus } from "../src/index.ts";
+import { SegmentTable } from "../src/state/segment-table.ts";
+import { TopicIndex } from "../src/state/topic-index.ts";
+import { FrameRecords } from "../src/write/frame-records.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { describeLog, Model, payload } from "./support/model.ts";
 
 type Step =
   | { readonly kind: "append"; readonly topic: string; readonly lengths: readonly number[] }

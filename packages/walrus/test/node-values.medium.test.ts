@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { runInNewContext } from "node:vm";
 import { byteValues, nonByteValues } from "@octopii/test-helpers/node-values";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { openWalrus, type Walrus, type WalrusEntry, type WalrusOptions } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus, type Walrus, type WalrusEntry, type WalrusOptions } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const writers: Record<string, (log: Walrus, payload: Uint8Array) => Promise<unknown>> = {
   "append()": (log, payload) => log.append("a", payload),

@@ -11,10 +11,10 @@ import {
   prepareWalrus,
   type Walrus,
   type WalrusEntry,
-} from "../src/index.js";
-import type { BatchOperation } from "../src/types.js";
-import { CrashDisk, seededRandom } from "./support/crash-disk.js";
-import { joinParts, payload } from "./support/model.js";
+} from "../src/index.ts";
+import type { BatchOperation } from "../src/types.ts";
+import { CrashDisk, seededRandom } from "./support/crash-disk.ts";
+import { joinParts, payload } from "./support/model.ts";
 
 beforeAll(prepareWalrus);
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { openWalrus } from "../src/index.js";
+import { openWalrus } from "../src/index.ts";
 
 test.each<[unknown, unknown, string]>([
   ["data/x", {}, "options must be an object, not a string"],

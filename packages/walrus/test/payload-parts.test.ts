@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { scratchBytes } from "../src/format/hasher.js";
-import { openWalrus } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { scratchBytes } from "../src/format/hasher.ts";
+import { openWalrus } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 test("joins the parts of a payload, and copies them before the call returns", async () => {
   const dependencies = { fileSystem: new CrashDisk() };

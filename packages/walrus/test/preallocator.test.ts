@@ -1,7 +1,7 @@
 import type { File } from "@octopii/interfaces";
 import { expect, test } from "vitest";
-import { Preallocator } from "../src/write/preallocator.js";
-import { memoryFile } from "./support/memory-file.js";
+import { Preallocator } from "../src/write/preallocator.ts";
+import { memoryFile } from "./support/memory-file.ts";
 
 const kib = 1024;
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 test.each([
   { options: {}, read: 1500, batch: 524 },

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { openHasher } from "../src/format/hasher.js";
-import { openWalrus } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { payload } from "./support/model.js";
+import { openHasher } from "../src/format/hasher.ts";
+import { openWalrus } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { payload } from "./support/model.ts";
 
 test("copies entries to the hasher in batches when reading backwards", async () => {
   const log = await openWalrus({ directory: "/log" }, { fileSystem: new CrashDisk() });

@@ -2,8 +2,8 @@ import { mkdtemp, readdir, rm, stat, truncate } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { describeLog, payload } from "./support/model.js";
+import { openWalrus } from "../src/index.ts";
+import { describeLog, payload } from "./support/model.ts";
 
 let directory: string;
 beforeEach(async () => {

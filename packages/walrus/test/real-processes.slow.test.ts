@@ -6,10 +6,10 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { build } from "tsup";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { verifyWalrus } from "../src/tools/index.js";
-import { seededRandom } from "./support/crash-disk.js";
-import { createEntry } from "./support/writer-entries.js";
+import { openWalrus } from "../src/index.ts";
+import { verifyWalrus } from "../src/tools/index.ts";
+import { seededRandom } from "./support/crash-disk.ts";
+import { createEntry } from "./support/writer-entries.ts";
 
 const kills = process.env.OCTOPII_TEST_LONG === "1" ? 1000 : 50;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { rest } from "./support/calls.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { rest } from "./support/calls.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const segmentBytes = 65_536;
 const topics = Array.from({ length: 48 }, (_, topic) => `t${topic}`);

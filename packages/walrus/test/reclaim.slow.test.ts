@@ -1,7 +1,7 @@
 import { describe, expect, it, test, vi } from "vitest";
-import { type Cursor, openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { rest } from "./support/calls.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { type Cursor, openWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { rest } from "./support/calls.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const open = (disk: CrashDisk, options: Partial<WalrusOptions> = {}): Promise<Walrus> =>
   openWalrus({ directory: "/log", segmentBytes: 4096, ...options }, { fileSystem: disk });

@@ -1,6 +1,6 @@
 import { noopLogger } from "@octopii/common";
 import { expect, test } from "vitest";
-import { Reclaimer, type ReclaimerDependencies } from "../src/reclaim/reclaimer.js";
+import { Reclaimer, type ReclaimerDependencies } from "../src/reclaim/reclaimer.ts";
 
 test("removes a segment that became dead while there was nothing to rewrite", async () => {
   let removable: number | null = null;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { repairWalrus } from "../src/tools/index.js";
-import { closedLog, segment } from "./support/closed-log.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import { repairWalrus } from "../src/tools/index.ts";
+import { closedLog, segment } from "./support/closed-log.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const text = (words: string): Uint8Array => new TextEncoder().encode(words);
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { inspectWalrus, repairWalrus, verifyWalrus } from "../src/tools/index.js";
-import { closedLog, segment } from "./support/closed-log.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { repairWithCrashes } from "./support/repair-with-crashes.js";
+import { openWalrus } from "../src/index.ts";
+import { inspectWalrus, repairWalrus, verifyWalrus } from "../src/tools/index.ts";
+import { closedLog, segment } from "./support/closed-log.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { repairWithCrashes } from "./support/repair-with-crashes.ts";
 
 describe("the ID of a repaired log", () => {
   const readLogId = async (disk: CrashDisk, options = {}): Promise<string> => {

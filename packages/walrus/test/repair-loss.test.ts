@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { type LogContents, repairWalrus } from "../src/tools/index.js";
-import type { RepairOptions } from "../src/tools/repair/types.js";
-import { segment } from "./support/closed-log.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import { type LogContents, repairWalrus } from "../src/tools/index.ts";
+import type { RepairOptions } from "../src/tools/repair/types.ts";
+import { segment } from "./support/closed-log.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const dataLoss = { code: "OCTOPII_WALRUS_DATA_LOSS" };
 const open = (fileSystem: CrashDisk) => openWalrus({ directory: "/log" }, { fileSystem });

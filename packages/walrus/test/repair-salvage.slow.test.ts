@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { openWalrus, type Walrus } from "../src/index.js";
-import { repairWalrus, verifyWalrus } from "../src/tools/index.js";
-import type { RepairOptions } from "../src/tools/repair/types.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { repairWithCrashes } from "./support/repair-with-crashes.js";
+import { openWalrus, type Walrus } from "../src/index.ts";
+import { repairWalrus, verifyWalrus } from "../src/tools/index.ts";
+import type { RepairOptions } from "../src/tools/repair/types.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { repairWithCrashes } from "./support/repair-with-crashes.ts";
 
 const segment = "/log/0000000000000001.wal";
 const text = (words: string): Uint8Array => new TextEncoder().encode(words);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { openWalrus, type Walrus } from "../src/index.js";
-import { repairWalrus } from "../src/tools/index.js";
-import { CrashDisk, seededRandom } from "./support/crash-disk.js";
+import { openWalrus, type Walrus } from "../src/index.ts";
+import { repairWalrus } from "../src/tools/index.ts";
+import { CrashDisk, seededRandom } from "./support/crash-disk.ts";
 
 /**
  * Corrupts random logs at random. A repaired log must open, have no gaps and return no replaced

@@ -1,12 +1,12 @@
 import { lstat, mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { containsWalrus, repairWalrus } from "../src/tools/index.js";
-import type { RepairOptions } from "../src/tools/repair/types.js";
-import { closedLog, listSegments, segment } from "./support/closed-log.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { repairWithCrashes } from "./support/repair-with-crashes.js";
+import { openWalrus } from "../src/index.ts";
+import { containsWalrus, repairWalrus } from "../src/tools/index.ts";
+import type { RepairOptions } from "../src/tools/repair/types.ts";
+import { closedLog, listSegments, segment } from "./support/closed-log.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { repairWithCrashes } from "./support/repair-with-crashes.ts";
 
 type Files = Map<string, Uint8Array>;
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { openWalrus, type Walrus, type WalrusEntry, type WalrusOptions } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus, type Walrus, type WalrusEntry, type WalrusOptions } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const replacementByte = 42;
 

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { rest } from "./support/calls.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus } from "../src/index.ts";
+import { rest } from "./support/calls.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 it.each([
   [47, 100, false],

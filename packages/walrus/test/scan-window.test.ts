@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { ScanWindow, windowBytes } from "../src/recovery/scan-window.js";
-import { memoryFile } from "./support/memory-file.js";
+import { ScanWindow, windowBytes } from "../src/recovery/scan-window.ts";
+import { memoryFile } from "./support/memory-file.ts";
 
 /** Each four-byte word holds its own index. */
 const bytes = new Uint8Array(

@@ -1,7 +1,7 @@
 import { createSimulation, type SimulatedProcess } from "@octopii/testing";
 import { beforeAll, expect, test } from "vitest";
-import { openWalrus, prepareWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
-import { payload } from "./support/model.js";
+import { openWalrus, prepareWalrus, type Walrus, type WalrusOptions } from "../src/index.ts";
+import { payload } from "./support/model.ts";
 
 /** Logs in one process share no segment numbers, files or sync policy. */
 

@@ -3,11 +3,11 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { blockingFileSystem, nodeFileSystem } from "@octopii/system";
 import { expect, test, vi } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { seededRandom } from "./support/crash-disk.js";
-import { describeLog } from "./support/model.js";
-import { WorkloadRun } from "./support/workload-run.js";
-import { smallLog, workloads } from "./support/workloads.js";
+import { openWalrus } from "../src/index.ts";
+import { seededRandom } from "./support/crash-disk.ts";
+import { describeLog } from "./support/model.ts";
+import { WorkloadRun } from "./support/workload-run.ts";
+import { smallLog, workloads } from "./support/workloads.ts";
 
 /** Counts the short writes and reads. */
 const short = vi.hoisted(() => ({ writes: 0, reads: 0, random: (): number => 1 }));

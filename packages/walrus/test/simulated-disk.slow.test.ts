@@ -1,7 +1,7 @@
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { beforeAll, expect, test } from "vitest";
-import { isWalrusError, openWalrus, prepareWalrus, type Walrus } from "../src/index.js";
-import { type Call, describeLog, execute, Model, payload } from "./support/model.js";
+import { isWalrusError, openWalrus, prepareWalrus, type Walrus } from "../src/index.ts";
+import { type Call, describeLog, execute, Model, payload } from "./support/model.ts";
 
 beforeAll(prepareWalrus);
 

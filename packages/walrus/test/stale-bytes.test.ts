@@ -4,13 +4,13 @@ import {
   frameHeaderBytes,
   RecordType,
   segmentHeaderBytes,
-} from "../src/format/format.js";
-import { type Hasher, openHasher } from "../src/format/hasher.js";
-import { decodeSegmentHeader, segmentSeed } from "../src/format/segment-header.js";
-import { openWalrus } from "../src/index.js";
-import { FrameBuilder } from "../src/write/frame-builder.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { payload } from "./support/model.js";
+} from "../src/format/format.ts";
+import { type Hasher, openHasher } from "../src/format/hasher.ts";
+import { decodeSegmentHeader, segmentSeed } from "../src/format/segment-header.ts";
+import { openWalrus } from "../src/index.ts";
+import { FrameBuilder } from "../src/write/frame-builder.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { payload } from "./support/model.ts";
 
 const options = { directory: "/log", preallocateBytes: 0 };
 const path = "/log/0000000000000001.wal";

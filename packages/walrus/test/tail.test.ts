@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
-import { openWalrus, type Walrus, type WalrusEntry } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
+import { openWalrus, type Walrus, type WalrusEntry } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
 
 const open = (): Promise<Walrus> =>
   openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem: new CrashDisk() });

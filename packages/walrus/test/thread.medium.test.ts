@@ -2,8 +2,8 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import type { Worker } from "node:worker_threads";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { openWalrus, type WalrusOptions } from "../src/index.js";
-import { describeLog, payload } from "./support/model.js";
+import { openWalrus, type WalrusOptions } from "../src/index.ts";
+import { describeLog, payload } from "./support/model.ts";
 
 let directory: string;
 beforeEach(({ skip }) => {

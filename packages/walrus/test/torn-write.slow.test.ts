@@ -1,10 +1,10 @@
 import { createRandom } from "@octopii/testing";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { isWalrusError, openWalrus } from "../src/index.js";
-import { repairWalrus } from "../src/tools/index.js";
-import type { BatchOperation } from "../src/types.js";
-import { CrashDisk, seededRandom } from "./support/crash-disk.js";
-import { describeLog } from "./support/model.js";
+import { isWalrusError, openWalrus } from "../src/index.ts";
+import { repairWalrus } from "../src/tools/index.ts";
+import type { BatchOperation } from "../src/types.ts";
+import { CrashDisk, seededRandom } from "./support/crash-disk.ts";
+import { describeLog } from "./support/model.ts";
 
 const options = { directory: "/log", preallocateBytes: 0 };
 const path = "/log/0000000000000001.wal";

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { openWalrus } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { describeLog, payload } from "./support/model.js";
+import { openWalrus } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { describeLog, payload } from "./support/model.ts";
 
 /** Returns a payload whose buffer is detached. */
 function transferred(length: number): Uint8Array {

@@ -5,10 +5,10 @@ import {
   type Walrus,
   WalrusError,
   type WalrusOptions,
-} from "../src/index.js";
-import type { BatchOperation } from "../src/types.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { payload } from "./support/model.js";
+} from "../src/index.ts";
+import type { BatchOperation } from "../src/types.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { payload } from "./support/model.ts";
 
 async function open(
   options: Partial<WalrusOptions> = {},

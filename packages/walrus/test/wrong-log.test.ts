@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createSimulation } from "@octopii/testing";
 import { afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { openWalrus, prepareWalrus } from "../src/index.js";
-import { CrashDisk } from "./support/crash-disk.js";
-import { payload } from "./support/model.js";
-import { snapshotDirectory, snapshotSimulatedDirectory } from "./support/snapshot.js";
+import { openWalrus, prepareWalrus } from "../src/index.ts";
+import { CrashDisk } from "./support/crash-disk.ts";
+import { payload } from "./support/model.ts";
+import { snapshotDirectory, snapshotSimulatedDirectory } from "./support/snapshot.ts";
 
 const segment = "0000000000000001.wal";
 const otherLogId = "00112233445566778899aabbccddeeff";

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { createRow } from "../../../bench/src/row.js";
-import { readText } from "../../shared/files.js";
-import { readRuns, renderFiles } from "../render-results.js";
+import { createRow } from "../../../bench/src/row.ts";
+import { readText } from "../../shared/files.ts";
+import { readRuns, renderFiles } from "../render-results.ts";
 
 it.each(Object.entries(renderFiles(readRuns())))("%s has the committed results", (path, text) => {
   const committed = readText(path);

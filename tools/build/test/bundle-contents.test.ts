@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { readText } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { listEntries, listPublicPackages, type WorkspacePackage } from "../../shared/workspace.js";
+import { readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { listEntries, listPublicPackages, type WorkspacePackage } from "../../shared/workspace.ts";
 
 const packages = listPublicPackages(repositoryRoot);
 

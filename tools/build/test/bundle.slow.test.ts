@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, it } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
-import { locatePackage } from "../../shared/workspace.js";
-import { bundleProgram } from "./bundle-program.js";
+import { repositoryRoot } from "../../shared/root.ts";
+import { locatePackage } from "../../shared/workspace.ts";
+import { bundleProgram } from "./bundle-program.ts";
 
 const locate = (name: string): string =>
   JSON.stringify(join(locatePackage(repositoryRoot, name), "dist/index.js"));

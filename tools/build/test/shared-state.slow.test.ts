@@ -7,14 +7,14 @@ import { pathToFileURL } from "node:url";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { readText } from "../../shared/files.js";
-import { findProgram } from "../../shared/find-program.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { listPackages, locatePackage } from "../../shared/workspace.js";
-import { bundleProgram } from "./bundle-program.js";
+import { readText } from "../../shared/files.ts";
+import { findProgram } from "../../shared/find-program.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { listPackages, locatePackage } from "../../shared/workspace.ts";
+import { bundleProgram } from "./bundle-program.ts";
 
-type Copy = typeof import("../../../packages/internal/common/src/index.js") &
-  typeof import("../../../packages/internal/system/src/index.js");
+type Copy = typeof import("../../../packages/internal/common/src/index.ts") &
+  typeof import("../../../packages/internal/system/src/index.ts");
 
 const scratch = createSuiteDirectory();
 

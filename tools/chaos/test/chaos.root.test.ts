@@ -4,10 +4,10 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, type TestContext } from "vitest";
-import { checkBuild } from "../../../packages/extensions/cli/test/support/program.js";
-import { readText } from "../../shared/files.js";
-import { type ChaosOptions, createChaosCommand } from "../command.js";
-import { faults } from "../faults.js";
+import { checkBuild } from "../../../packages/extensions/cli/test/support/program.ts";
+import { readText } from "../../shared/files.ts";
+import { type ChaosOptions, createChaosCommand } from "../command.ts";
+import { faults } from "../faults.ts";
 
 const timeoutMs = 600_000;
 /** A run with a control ends at the first violation, long before these minutes. */

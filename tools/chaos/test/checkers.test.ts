@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from "vitest";
-import { ApplicationChecker } from "../application-checker.js";
-import { LedgerChecker } from "../ledger-checker.js";
-import { LockChecker } from "../lock-checker.js";
-import { waitFor } from "../nemesis.js";
-import { type Completion, RegisterChecker } from "../register-checker.js";
-import { WatchChecker } from "../watch-checker.js";
+import { ApplicationChecker } from "../application-checker.ts";
+import { LedgerChecker } from "../ledger-checker.ts";
+import { LockChecker } from "../lock-checker.ts";
+import { waitFor } from "../nemesis.ts";
+import { type Completion, RegisterChecker } from "../register-checker.ts";
+import { WatchChecker } from "../watch-checker.ts";
 
 function createRecorder() {
   const violations: string[] = [];

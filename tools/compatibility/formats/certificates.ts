@@ -7,8 +7,8 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
   nodeServerName,
-} from "../../../packages/certificates/src/index.js";
-import type { Format } from "../fixture.js";
+} from "../../../packages/certificates/src/index.ts";
+import type { Format } from "../fixture.ts";
 
 const common = { cluster: "test", validityDays: 36_500 };
 const roles = ["admin", "read-write", "read-only"] as const;

@@ -1,19 +1,19 @@
 /** The entries of cluster version 2, and the sessions that keep their order. */
 import assert from "node:assert/strict";
-import { blockBytes } from "../../../packages/core/src/files/disk/blocks.js";
-import { type Client, keyValueStore } from "../../../packages/core/src/index.js";
-import { encodeKeyValueRequest } from "../../../packages/core/src/machines/key-value/key-value-codec.js";
+import { blockBytes } from "../../../packages/core/src/files/disk/blocks.ts";
+import { type Client, keyValueStore } from "../../../packages/core/src/index.ts";
+import { encodeKeyValueRequest } from "../../../packages/core/src/machines/key-value/key-value-codec.ts";
 import {
   decodeEnvelope,
   encodeExpireKeys,
   encodeFileEntry,
-} from "../../../packages/core/src/protocol/envelope.js";
-import { proposeMethod } from "../../../packages/core/src/protocol/methods.js";
-import { encodeSessionCommand } from "../../../packages/core/test/support/session-command.js";
-import { filePartBytes } from "../../../packages/extensions/backup/src/file-objects.js";
-import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { decodeText, encodeText, type Format } from "../fixture.js";
-import { createConstants, createSample, defineSamples } from "../samples.js";
+} from "../../../packages/core/src/protocol/envelope.ts";
+import { proposeMethod } from "../../../packages/core/src/protocol/methods.ts";
+import { encodeSessionCommand } from "../../../packages/core/test/support/session-command.ts";
+import { filePartBytes } from "../../../packages/extensions/backup/src/file-objects.ts";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.ts";
+import { decodeText, encodeText, type Format } from "../fixture.ts";
+import { createConstants, createSample, defineSamples } from "../samples.ts";
 import {
   connect,
   copyDisk,
@@ -22,7 +22,7 @@ import {
   sleep,
   spawn,
   startNode,
-} from "../simulation.js";
+} from "../simulation.ts";
 
 /** What no recorded node has, because it takes a day, a failed put or a large file. */
 export const rareEntries: Format = defineSamples({

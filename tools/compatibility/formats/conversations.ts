@@ -8,12 +8,12 @@ import {
   keyValueClient,
   keyValueStore,
   verifyBackup,
-} from "../../../packages/core/src/index.js";
-import { createCoordinator } from "../../../packages/extensions/coordination/src/index.js";
+} from "../../../packages/core/src/index.ts";
+import { createCoordinator } from "../../../packages/extensions/coordination/src/index.ts";
 import {
   connect as connectStore,
   createStoreNode,
-} from "../../../packages/extensions/store/src/index.js";
+} from "../../../packages/extensions/store/src/index.ts";
 import {
   bidiStream,
   bytesCodec,
@@ -24,11 +24,11 @@ import {
   RpcError,
   registerService,
   unary,
-} from "../../../packages/rpc/src/index.js";
-import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { defineConversation } from "../conversation.js";
-import { decodeText, encodeText, type Format } from "../fixture.js";
-import { defineLedger, richValue } from "../ledger.js";
+} from "../../../packages/rpc/src/index.ts";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.ts";
+import { defineConversation } from "../conversation.ts";
+import { decodeText, encodeText, type Format } from "../fixture.ts";
+import { defineLedger, richValue } from "../ledger.ts";
 import {
   connect,
   getDependencies,
@@ -37,8 +37,8 @@ import {
   sleep,
   spawn,
   startNode,
-} from "../simulation.js";
-import { cargo, interruptTransfer, openLane, resumeTransfer } from "./partial-file.js";
+} from "../simulation.ts";
+import { cargo, interruptTransfer, openLane, resumeTransfer } from "./partial-file.ts";
 
 const service = defineService("sample", {
   echo: unary<unknown, unknown>(),

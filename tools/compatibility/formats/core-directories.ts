@@ -1,11 +1,11 @@
 /** The data directories of a key-value cluster with sessions, a revocation and a learner. */
 import assert from "node:assert/strict";
-import { keyValueClient, keyValueStore, type Node } from "../../../packages/core/src/index.js";
-import { encodeKeyValueRequest } from "../../../packages/core/src/machines/key-value/key-value-codec.js";
-import { proposeMethod } from "../../../packages/core/src/protocol/methods.js";
-import { encodeSessionCommand } from "../../../packages/core/test/support/session-command.js";
-import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { decodeText, encodeText, type Format } from "../fixture.js";
+import { keyValueClient, keyValueStore, type Node } from "../../../packages/core/src/index.ts";
+import { encodeKeyValueRequest } from "../../../packages/core/src/machines/key-value/key-value-codec.ts";
+import { proposeMethod } from "../../../packages/core/src/protocol/methods.ts";
+import { encodeSessionCommand } from "../../../packages/core/test/support/session-command.ts";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.ts";
+import { decodeText, encodeText, type Format } from "../fixture.ts";
 import {
   connect,
   copyDisk,
@@ -14,7 +14,7 @@ import {
   sleep,
   spawn,
   startNode,
-} from "../simulation.js";
+} from "../simulation.ts";
 
 /** The key that each session writes. The first is in the snapshot, and the second in the log. */
 const keys = ["snapshot", "log"];

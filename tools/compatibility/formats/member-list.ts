@@ -1,14 +1,14 @@
 /** The stream on which a member returns its configuration to a peer that has no leader. */
 import assert from "node:assert/strict";
-import type { Connection, Stream } from "../../../packages/interfaces/src/index.js";
-import { emptyConfiguration, type RaftStatus } from "../../../packages/raft/src/index.js";
+import type { Connection, Stream } from "../../../packages/interfaces/src/index.ts";
+import { emptyConfiguration, type RaftStatus } from "../../../packages/raft/src/index.ts";
 import {
   fetchMemberList,
   memberListProtocol,
   sendMemberList,
-} from "../../../packages/raft-server/src/membership/member-list.js";
-import { type Format, packMessages, unpackMessages } from "../fixture.js";
-import { simulate } from "../simulation.js";
+} from "../../../packages/raft-server/src/membership/member-list.ts";
+import { type Format, packMessages, unpackMessages } from "../fixture.ts";
+import { simulate } from "../simulation.ts";
 
 const appliedIndex = 2 ** 40 + 7;
 const status: Partial<RaftStatus> = {

@@ -1,64 +1,64 @@
 /** What members send to each other apart from Raft messages. */
 
-import { idleMethod } from "../../../packages/core/src/cluster/leadership/busy-leader-transfer.js";
-import { handoverMethod } from "../../../packages/core/src/cluster/leadership/handover.js";
-import { pauseMethod } from "../../../packages/core/src/cluster/leadership/leader-pause.js";
-import { releaseMethod } from "../../../packages/core/src/cluster/leadership/release-leader.js";
+import { idleMethod } from "../../../packages/core/src/cluster/leadership/busy-leader-transfer.ts";
+import { handoverMethod } from "../../../packages/core/src/cluster/leadership/handover.ts";
+import { pauseMethod } from "../../../packages/core/src/cluster/leadership/leader-pause.ts";
+import { releaseMethod } from "../../../packages/core/src/cluster/leadership/release-leader.ts";
 import {
   revokedCode,
   revokedWhileOpenCode,
   tooManyClientsCode,
-} from "../../../packages/core/src/network/transport/close-codes.js";
-import { memberReportMethod } from "../../../packages/core/src/node/exchange-reports.js";
-import { adminMethod } from "../../../packages/core/src/protocol/admin-request.js";
+} from "../../../packages/core/src/network/transport/close-codes.ts";
+import { memberReportMethod } from "../../../packages/core/src/node/exchange-reports.ts";
+import { adminMethod } from "../../../packages/core/src/protocol/admin-request.ts";
 import {
   decodeEnvelope,
   decodeWithdrawal,
   encodeSkip,
   encodeWithdrawal,
-} from "../../../packages/core/src/protocol/envelope.js";
+} from "../../../packages/core/src/protocol/envelope.ts";
 import {
   claimsMethod,
   copyMethod,
   holdMethod,
   holdsAllMethod,
-} from "../../../packages/core/src/protocol/file-methods.js";
+} from "../../../packages/core/src/protocol/file-methods.ts";
 import {
   barrierMethod,
   forwardMethod,
   leaderMethod,
   serialNumbersMethod,
   versionMethod,
-} from "../../../packages/core/src/protocol/methods.js";
-import { prependCommit } from "../../../packages/core/src/rpc/forwarded-commit.js";
-import { encodeForwarded, getForwardedCaller } from "../../../packages/core/src/rpc/forwarder.js";
-import { diskLowMethod } from "../../../packages/core/src/storage/space/disk-monitor.js";
-import { claimService } from "../../../packages/extensions/store/src/node/batch-claims.js";
-import { totalsService } from "../../../packages/extensions/store/src/node/serve-calls.js";
+} from "../../../packages/core/src/protocol/methods.ts";
+import { prependCommit } from "../../../packages/core/src/rpc/forwarded-commit.ts";
+import { encodeForwarded, getForwardedCaller } from "../../../packages/core/src/rpc/forwarder.ts";
+import { diskLowMethod } from "../../../packages/core/src/storage/space/disk-monitor.ts";
+import { claimService } from "../../../packages/extensions/store/src/node/batch-claims.ts";
+import { totalsService } from "../../../packages/extensions/store/src/node/serve-calls.ts";
 import {
   inputLimitMethod,
   queryMethod,
-} from "../../../packages/extensions/store/src/remote/rpc/protocol.js";
-import { codeService } from "../../../packages/extensions/store/src/schema/schema-migrator.js";
-import type { Connection, Stream } from "../../../packages/interfaces/src/index.js";
-import { hashBytes, hashText, hashWord } from "../../../packages/internal/common/src/hash.js";
+} from "../../../packages/extensions/store/src/remote/rpc/protocol.ts";
+import { codeService } from "../../../packages/extensions/store/src/schema/schema-migrator.ts";
+import type { Connection, Stream } from "../../../packages/interfaces/src/index.ts";
+import { hashBytes, hashText, hashWord } from "../../../packages/internal/common/src/hash.ts";
 import {
   bulkCloseProtocol,
   bulkProtocol,
-} from "../../../packages/raft-server/src/network/peers/bulk-connection.js";
+} from "../../../packages/raft-server/src/network/peers/bulk-connection.ts";
 import {
   acceptHandshake,
   type Handshake,
   linkProtocol,
   sendHandshake,
-} from "../../../packages/raft-server/src/network/peers/handshake.js";
-import { snapshotProtocol } from "../../../packages/raft-server/src/network/snapshot-transfers.js";
-import { raftProtocol } from "../../../packages/raft-server/src/network/transport-peer-network.js";
-import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.js";
-import { rpcStreamCodes, type Service } from "../../../packages/rpc/src/index.js";
-import { compileService } from "../../../packages/rpc/src/service/compile-service.js";
-import { encodeText, type Format } from "../fixture.js";
-import { createConstants, createSample, defineSamples } from "../samples.js";
+} from "../../../packages/raft-server/src/network/peers/handshake.ts";
+import { snapshotProtocol } from "../../../packages/raft-server/src/network/snapshot-transfers.ts";
+import { raftProtocol } from "../../../packages/raft-server/src/network/transport-peer-network.ts";
+import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.ts";
+import { rpcStreamCodes, type Service } from "../../../packages/rpc/src/index.ts";
+import { compileService } from "../../../packages/rpc/src/service/compile-service.ts";
+import { encodeText, type Format } from "../fixture.ts";
+import { createConstants, createSample, defineSamples } from "../samples.ts";
 
 /** Returns the wire name and the codecs of a service's method. */
 function getMethod<Methods extends Service["methods"], Key extends keyof Methods>(

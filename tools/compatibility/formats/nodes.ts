@@ -7,15 +7,15 @@ import {
   Rejection,
   restoreBackup,
   type StateMachine,
-} from "../../../packages/core/src/index.js";
+} from "../../../packages/core/src/index.ts";
 import {
   type BackupDestination,
   continuousBackup,
   listBackups,
   replayBackup,
-} from "../../../packages/extensions/backup/src/index.js";
-import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
-import { MemoryDestination } from "../../test-helpers/src/memory-destination.js";
+} from "../../../packages/extensions/backup/src/index.ts";
+import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.ts";
+import { MemoryDestination } from "../../test-helpers/src/memory-destination.ts";
 import {
   decodeText,
   encodeText,
@@ -24,7 +24,7 @@ import {
   packMessages,
   readFixture,
   unpackMessages,
-} from "../fixture.js";
+} from "../fixture.ts";
 import {
   copyDisk,
   getNodeOptions,
@@ -33,7 +33,7 @@ import {
   sleep,
   spawn,
   startNode,
-} from "../simulation.js";
+} from "../simulation.ts";
 
 /** A state machine that holds rows. Add values if needed, but do not change any. */
 export interface Table {

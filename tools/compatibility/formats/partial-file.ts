@@ -1,10 +1,10 @@
 /** The file that an interrupted transfer leaves behind. */
 import assert from "node:assert/strict";
-import type { Transport } from "../../../packages/interfaces/src/index.js";
-import { createShippingLane } from "../../../packages/shipping-lane/src/index.js";
-import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
-import type { Files, Format } from "../fixture.js";
-import { copyDisk, getSystem, simulate, sleep, spawn } from "../simulation.js";
+import type { Transport } from "../../../packages/interfaces/src/index.ts";
+import { createShippingLane } from "../../../packages/shipping-lane/src/index.ts";
+import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.ts";
+import type { Files, Format } from "../fixture.ts";
+import { copyDisk, getSystem, simulate, sleep, spawn } from "../simulation.ts";
 
 export const cargo = Uint8Array.from({ length: 3_000 }, (_, at) => at % 251);
 

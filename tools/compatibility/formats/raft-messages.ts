@@ -5,14 +5,14 @@ import {
   encodeMessages,
   type InstallSnapshot,
   type Message,
-} from "../../../packages/raft/src/index.js";
-import { type MessageType, readRejections } from "../../../packages/raft/src/messages.js";
+} from "../../../packages/raft/src/index.ts";
+import { type MessageType, readRejections } from "../../../packages/raft/src/messages.ts";
 import {
   encodeSnapshot,
   snapshotResults,
-} from "../../../packages/raft-server/src/network/snapshot-transfers.js";
-import { encodeText, type Format } from "../fixture.js";
-import { createConstants, createSample, defineSamples } from "../samples.js";
+} from "../../../packages/raft-server/src/network/snapshot-transfers.ts";
+import { encodeText, type Format } from "../fixture.ts";
+import { createConstants, createSample, defineSamples } from "../samples.ts";
 
 const join = (chunks: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(chunks));
 

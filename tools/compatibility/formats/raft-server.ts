@@ -1,11 +1,11 @@
 /** The directory of a Raft server: its identity, a snapshot and a later entry. */
 import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
-import type { StateMachine } from "../../../packages/raft/src/index.js";
-import { startRaftServer } from "../../../packages/raft-server/src/index.js";
-import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { decodeText, encodeText, type Format } from "../fixture.js";
-import { defineDisk, getDependencies } from "../simulation.js";
+import type { StateMachine } from "../../../packages/raft/src/index.ts";
+import { startRaftServer } from "../../../packages/raft-server/src/index.ts";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.ts";
+import { decodeText, encodeText, type Format } from "../fixture.ts";
+import { defineDisk, getDependencies } from "../simulation.ts";
 
 async function start(process: SimulatedProcess) {
   let state = "";

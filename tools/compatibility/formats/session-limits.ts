@@ -3,11 +3,11 @@
  * apply, and every replay must give the outcomes that the clients received.
  */
 import assert from "node:assert/strict";
-import type { Node } from "../../../packages/core/src/index.js";
-import { proposeMethod } from "../../../packages/core/src/protocol/methods.js";
-import { encodeSessionCommand } from "../../../packages/core/test/support/session-command.js";
-import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { decodeText, encodeText, type Format } from "../fixture.js";
+import type { Node } from "../../../packages/core/src/index.ts";
+import { proposeMethod } from "../../../packages/core/src/protocol/methods.ts";
+import { encodeSessionCommand } from "../../../packages/core/test/support/session-command.ts";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.ts";
+import { decodeText, encodeText, type Format } from "../fixture.ts";
 import {
   connect,
   copyDisk,
@@ -16,7 +16,7 @@ import {
   sleep,
   spawn,
   startNode,
-} from "../simulation.js";
+} from "../simulation.ts";
 
 const mebibyte = 1024 * 1024;
 /** Each command has a session, a sequence and the size of its result. */

@@ -4,10 +4,10 @@ import {
   createStoreNode,
   defineStore,
   table,
-} from "../../../packages/extensions/store/src/index.js";
-import { noopLogger } from "../../../packages/internal/common/src/index.js";
-import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { decodeText, encodeText, type Format } from "../fixture.js";
+} from "../../../packages/extensions/store/src/index.ts";
+import { noopLogger } from "../../../packages/internal/common/src/index.ts";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.ts";
+import { decodeText, encodeText, type Format } from "../fixture.ts";
 import {
   copyDisk,
   getDependencies,
@@ -15,7 +15,7 @@ import {
   simulate,
   sleep,
   spawn,
-} from "../simulation.js";
+} from "../simulation.ts";
 
 type User = { team?: string };
 

@@ -3,22 +3,22 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { replayBackup } from "../../../packages/extensions/backup/src/index.js";
-import { createCoordinator } from "../../../packages/extensions/coordination/src/index.js";
-import { createStoreMachine } from "../../../packages/extensions/store/src/admin.js";
+import { replayBackup } from "../../../packages/extensions/backup/src/index.ts";
+import { createCoordinator } from "../../../packages/extensions/coordination/src/index.ts";
+import { createStoreMachine } from "../../../packages/extensions/store/src/admin.ts";
 import {
   createStoreNode,
   memoryEngine,
   restoreNode,
   type StoreNode,
-} from "../../../packages/extensions/store/src/index.js";
-import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.js";
-import { noopLogger } from "../../../packages/internal/common/src/index.js";
-import { systemClock } from "../../../packages/internal/system/src/index.js";
-import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
-import { writeFiles } from "../../shared/files.js";
-import { type Files, type Format, packMessages, readFiles, unpackMessages } from "../fixture.js";
-import { defineLedger, richValue, rowKeys } from "../ledger.js";
+} from "../../../packages/extensions/store/src/index.ts";
+import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.ts";
+import { noopLogger } from "../../../packages/internal/common/src/index.ts";
+import { systemClock } from "../../../packages/internal/system/src/index.ts";
+import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.ts";
+import { writeFiles } from "../../shared/files.ts";
+import { type Files, type Format, packMessages, readFiles, unpackMessages } from "../fixture.ts";
+import { defineLedger, richValue, rowKeys } from "../ledger.ts";
 import {
   copyDisk,
   createRealTimeTransport,
@@ -29,7 +29,7 @@ import {
   simulate,
   sleep,
   spawn,
-} from "../simulation.js";
+} from "../simulation.ts";
 
 type Ledger = StoreNode<ReturnType<typeof defineLedger>>;
 

@@ -1,35 +1,35 @@
 /** The framing that the transports add to TLS and QUIC. */
 
-import { objectOrEmpty } from "../../../packages/internal/common/src/index.js";
-import { transportCodes } from "../../../packages/internal/transport-common/src/index.js";
-import { applicationProtocol as quicProtocol } from "../../../packages/transport-quic/src/quic-transport.js";
+import { objectOrEmpty } from "../../../packages/internal/common/src/index.ts";
+import { transportCodes } from "../../../packages/internal/transport-common/src/index.ts";
+import { applicationProtocol as quicProtocol } from "../../../packages/transport-quic/src/quic-transport.ts";
 import {
   ControlDecoder,
   type ControlMessage,
   controlVersion,
   encodeControl,
-} from "../../../packages/transport-quic/src/wire/control.js";
+} from "../../../packages/transport-quic/src/wire/control.ts";
 import {
   abortMark,
   decodePreamble,
   encodePreamble,
   endMark,
-} from "../../../packages/transport-quic/src/wire/preamble.js";
+} from "../../../packages/transport-quic/src/wire/preamble.ts";
 import {
   decodeRenewal,
   encodeRenewal,
   type RenewalMessage,
   renewalProtocol,
-} from "../../../packages/transport-quic/src/wire/renewal.js";
-import { applicationProtocol as tcpProtocol } from "../../../packages/transport-tcp/src/tcp-transport.js";
-import * as tcp from "../../../packages/transport-tcp/src/wire/frame.js";
+} from "../../../packages/transport-quic/src/wire/renewal.ts";
+import { applicationProtocol as tcpProtocol } from "../../../packages/transport-tcp/src/tcp-transport.ts";
+import * as tcp from "../../../packages/transport-tcp/src/wire/frame.ts";
 import {
   type FrameHandler,
   FrameReader,
   type FrameReaderOwner,
-} from "../../../packages/transport-tcp/src/wire/frame-reader.js";
-import { encodeText, type Format } from "../fixture.js";
-import { createConstants, createSample, defineSamples, type Sample } from "../samples.js";
+} from "../../../packages/transport-tcp/src/wire/frame-reader.ts";
+import { encodeText, type Format } from "../fixture.ts";
+import { createConstants, createSample, defineSamples, type Sample } from "../samples.ts";
 
 /** A TCP frame, for which the reader must call the handler's method `name` with `args`. */
 function createFrame<Args extends unknown[]>(

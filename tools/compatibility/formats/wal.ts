@@ -1,9 +1,9 @@
 /** A write-ahead log on its own. */
 import assert from "node:assert/strict";
-import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { openWalrus } from "../../../packages/walrus/src/index.js";
-import { decodeText, encodeText, type Format } from "../fixture.js";
-import { defineDisk, getSystem } from "../simulation.js";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.ts";
+import { openWalrus } from "../../../packages/walrus/src/index.ts";
+import { decodeText, encodeText, type Format } from "../fixture.ts";
+import { defineDisk, getSystem } from "../simulation.ts";
 
 export const openLog = (process: SimulatedProcess) =>
   openWalrus({ directory: "/log", segmentBytes: 4_096, preallocateBytes: 0 }, getSystem(process));

@@ -4,14 +4,14 @@ import {
   keyValueStore,
   type Node,
   restoreBackup,
-} from "../../../packages/core/src/index.js";
-import { continuousBackup, replayBackup } from "../../../packages/extensions/backup/src/index.js";
-import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
-import { inspectWalrus } from "../../../packages/walrus/src/tools/index.js";
-import { decodeText, encodeText, type Files, readFixture, unpackMessages } from "../fixture.js";
-import { handWrittenTable, listRecordedRows, startTable, typedTable } from "../formats/nodes.js";
-import { startLedger, verifyRows } from "../formats/store-directories.js";
-import { openLog } from "../formats/wal.js";
+} from "../../../packages/core/src/index.ts";
+import { continuousBackup, replayBackup } from "../../../packages/extensions/backup/src/index.ts";
+import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.ts";
+import { inspectWalrus } from "../../../packages/walrus/src/tools/index.ts";
+import { decodeText, encodeText, type Files, readFixture, unpackMessages } from "../fixture.ts";
+import { handWrittenTable, listRecordedRows, startTable, typedTable } from "../formats/nodes.ts";
+import { startLedger, verifyRows } from "../formats/store-directories.ts";
+import { openLog } from "../formats/wal.ts";
 import {
   connect,
   copyDisk,
@@ -21,7 +21,7 @@ import {
   sleep,
   spawn,
   startNode,
-} from "../simulation.js";
+} from "../simulation.ts";
 
 const changes = /^(open|write|sync|truncate|rename|remove|makeDirectory|syncDirectory)$/;
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { beforeEach, expect, it } from "vitest";
-import { findBaseline } from "../upgrade/find-baseline.js";
+import { findBaseline } from "../upgrade/find-baseline.ts";
 
 let root: string;
 

@@ -9,8 +9,8 @@ import {
   readChecksums,
   readFiles,
   recordRelease,
-} from "../fixture.js";
-import { formats, wireFormats } from "../formats.js";
+} from "../fixture.ts";
+import { formats, wireFormats } from "../formats.ts";
 
 /** These cannot run beside the current code, so their messages do not matter to it. */
 const distantReleases = ["f45181ee", "7c840acd", "8f3eeb45", "7c2178c4"];

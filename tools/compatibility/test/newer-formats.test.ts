@@ -1,18 +1,18 @@
 // Data of a newer release is not damaged, so it must be neither repaired nor reported as such.
 import { createHash } from "node:crypto";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { keyValueStore, restoreBackup, verifyBackup } from "../../../packages/core/src/index.js";
+import { keyValueStore, restoreBackup, verifyBackup } from "../../../packages/core/src/index.ts";
 import {
   checkEntryFormat,
   decodeSnapshot,
-} from "../../../packages/core/src/machines/typed/stored-format.js";
-import { encodeValue } from "../../../packages/extensions/store/src/data/encoding/values.js";
-import { decodeCatalog } from "../../../packages/extensions/store/src/data/machine/catalog.js";
-import { AddressBook } from "../../../packages/raft-server/src/membership/address-book.js";
-import { claimSnapshots } from "../../../packages/raft-server/src/storage/claim-snapshots.js";
-import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { encodeText, readFixture } from "../fixture.js";
-import { copyDisk, getNodeOptions, getSystem, simulate, spawn, startNode } from "../simulation.js";
+} from "../../../packages/core/src/machines/typed/stored-format.ts";
+import { encodeValue } from "../../../packages/extensions/store/src/data/encoding/values.ts";
+import { decodeCatalog } from "../../../packages/extensions/store/src/data/machine/catalog.ts";
+import { AddressBook } from "../../../packages/raft-server/src/membership/address-book.ts";
+import { claimSnapshots } from "../../../packages/raft-server/src/storage/claim-snapshots.ts";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.ts";
+import { encodeText, readFixture } from "../fixture.ts";
+import { copyDisk, getNodeOptions, getSystem, simulate, spawn, startNode } from "../simulation.ts";
 
 const newerFormat = 99;
 const refusal = /^(?!.*(damaged|corrupt|another backup)).* 99\b.*release (of Octopii )?that wrote/;

@@ -1,14 +1,14 @@
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, it } from "vitest";
-import { keyValueStore, recoverCluster, restoreBackup } from "../../../packages/core/src/index.js";
-import { createStoreNode } from "../../../packages/extensions/store/src/index.js";
-import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.js";
-import { startRaftServer } from "../../../packages/raft-server/src/index.js";
-import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { writeFiles } from "../../shared/files.js";
-import { encodeText, type Files, hashFiles, readFixture } from "../fixture.js";
-import { startTable, typedTable } from "../formats/nodes.js";
-import { defineLedger } from "../ledger.js";
+import { keyValueStore, recoverCluster, restoreBackup } from "../../../packages/core/src/index.ts";
+import { createStoreNode } from "../../../packages/extensions/store/src/index.ts";
+import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.ts";
+import { startRaftServer } from "../../../packages/raft-server/src/index.ts";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.ts";
+import { writeFiles } from "../../shared/files.ts";
+import { encodeText, type Files, hashFiles, readFixture } from "../fixture.ts";
+import { startTable, typedTable } from "../formats/nodes.ts";
+import { defineLedger } from "../ledger.ts";
 import {
   copyDisk,
   createRealTimeTransport,
@@ -18,7 +18,7 @@ import {
   simulate,
   spawn,
   startNode,
-} from "../simulation.js";
+} from "../simulation.ts";
 
 const filter = (files: Files, keep: (path: string) => boolean): Files =>
   new Map([...files].filter(([path]) => keep(path)));

@@ -5,14 +5,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { beforeAll, expect, it } from "vitest";
-import type { BackupHistory } from "../../../packages/extensions/backup/src/index.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { FileLoad } from "../upgrade/file-load.js";
-import { findBaseline } from "../upgrade/find-baseline.js";
-import { installRelease } from "../upgrade/install-release.js";
-import { LedgerLoad } from "../upgrade/ledger-load.js";
-import { MixedCluster } from "../upgrade/mixed-cluster.js";
-import { ReleaseProcess, runCli, startLedger } from "../upgrade/release-process.js";
+import type { BackupHistory } from "../../../packages/extensions/backup/src/index.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { FileLoad } from "../upgrade/file-load.ts";
+import { findBaseline } from "../upgrade/find-baseline.ts";
+import { installRelease } from "../upgrade/install-release.ts";
+import { LedgerLoad } from "../upgrade/ledger-load.ts";
+import { MixedCluster } from "../upgrade/mixed-cluster.ts";
+import { ReleaseProcess, runCli, startLedger } from "../upgrade/release-process.ts";
 
 /** A backup, and the number of rows that had been acknowledged before it was taken. */
 interface Moment {

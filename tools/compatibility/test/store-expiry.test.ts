@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { createStoreNode, table } from "../../../packages/extensions/store/src/index.js";
-import { noopLogger } from "../../../packages/internal/common/src/index.js";
-import { readFixture } from "../fixture.js";
-import { defineLedger } from "../ledger.js";
-import { getDependencies, getNodeOptions, simulate, sleep, spawn } from "../simulation.js";
+import { createStoreNode, table } from "../../../packages/extensions/store/src/index.ts";
+import { noopLogger } from "../../../packages/internal/common/src/index.ts";
+import { readFixture } from "../fixture.ts";
+import { defineLedger } from "../ledger.ts";
+import { getDependencies, getNodeOptions, simulate, sleep, spawn } from "../simulation.ts";
 
 const ledger = defineLedger(async () => undefined);
 

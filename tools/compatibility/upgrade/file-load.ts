@@ -1,6 +1,6 @@
 import { hash, randomBytes } from "node:crypto";
 import { expect } from "vitest";
-import type { ReleaseProcess } from "./release-process.js";
+import type { ReleaseProcess } from "./release-process.ts";
 
 /** A file is sent and stored in different ways, depending on its size. */
 const sizes = [0, 4_096, 200_000, 2_200_000];

@@ -3,9 +3,9 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { extract } from "tar";
-import { registryEnv } from "../../shared/registry.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { runStep } from "../../shared/run.js";
+import { registryEnv } from "../../shared/registry.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { runStep } from "../../shared/run.ts";
 
 const packages = ["core", "store", "store-lmdb", "cli"];
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { expect } from "vitest";
-import type { ReleaseProcess } from "./release-process.js";
+import type { ReleaseProcess } from "./release-process.ts";
 
 interface Row {
   readonly id: number;

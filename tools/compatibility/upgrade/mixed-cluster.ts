@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import type { Member } from "../../../packages/core/src/index.js";
-import type { LedgerLoad } from "./ledger-load.js";
-import { type ReleaseProcess, startLedger } from "./release-process.js";
+import type { Member } from "../../../packages/core/src/index.ts";
+import type { LedgerLoad } from "./ledger-load.ts";
+import { type ReleaseProcess, startLedger } from "./release-process.ts";
 
 interface Settings {
   readonly kind: string;

@@ -3,8 +3,8 @@ import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { kill } from "@octopii/test-helpers/real-cluster";
 import { expect, onTestFinished } from "vitest";
-import type { NodeStatus } from "../../../packages/core/src/index.js";
-import { type RunResult, run } from "../../shared/run.js";
+import type { NodeStatus } from "../../../packages/core/src/index.ts";
+import { type RunResult, run } from "../../shared/run.ts";
 
 interface Response {
   readonly id: number;

@@ -7,10 +7,10 @@ import {
   type Membership,
   type MembershipOutcome,
   simpleChange,
-} from "../../../packages/raft/src/configuration/index.js";
-import type { Directive } from "../data-driven.js";
-import { describeConfiguration } from "./describe.js";
-import { parseChanges } from "./interaction/arguments.js";
+} from "../../../packages/raft/src/configuration/index.ts";
+import type { Directive } from "../data-driven.ts";
+import { describeConfiguration } from "./describe.ts";
+import { parseChanges } from "./interaction/arguments.ts";
 
 /**
  * Creates the replay for a file of membership changes. The membership starts empty, and each

@@ -1,4 +1,4 @@
-import type { Configuration } from "../../../packages/raft/src/configuration/index.js";
+import type { Configuration } from "../../../packages/raft/src/configuration/index.ts";
 
 /** Formats a configuration as etcd does. */
 export function describeConfiguration({

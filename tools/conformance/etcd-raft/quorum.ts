@@ -5,9 +5,9 @@ import {
   majorityVoteResult,
   unboundedIndex,
   type VoteResult,
-} from "../../../packages/raft/src/quorum.js";
-import type { Directive } from "../data-driven.js";
-import { parseNatural } from "./interaction/arguments.js";
+} from "../../../packages/raft/src/quorum.ts";
+import type { Directive } from "../data-driven.ts";
+import { parseNatural } from "./interaction/arguments.ts";
 
 /** The parsed arguments of a quorum directive. */
 interface QuorumCase {

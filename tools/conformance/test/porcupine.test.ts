@@ -1,9 +1,9 @@
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { describe, expect, it } from "vitest";
-import { run } from "../porcupine.js";
-import { parseEdn } from "../porcupine-edn.js";
-import { parseEtcdLog, parseKeyValueLog } from "../porcupine-histories.js";
-import { Report } from "../report.js";
+import { run } from "../porcupine.ts";
+import { parseEdn } from "../porcupine-edn.ts";
+import { parseEtcdLog, parseKeyValueLog } from "../porcupine-histories.ts";
+import { Report } from "../report.ts";
 
 async function runCases(files: Readonly<Record<string, string>>) {
   const dir = createTestDirectory(files);

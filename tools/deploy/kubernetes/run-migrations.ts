@@ -6,10 +6,10 @@
 import { ok, strictEqual } from "node:assert";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { readText } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { waitFor } from "../wait-for.js";
-import { startKubernetes } from "./start-kubernetes.js";
+import { readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { waitFor } from "../wait-for.ts";
+import { startKubernetes } from "./start-kubernetes.ts";
 
 const [directory = "", ...archives] = process.argv.slice(2);
 if (process.env.OCTOPII_TEST_ISOLATED === undefined)

@@ -5,9 +5,9 @@
 import { deepStrictEqual, match, ok, rejects, strictEqual } from "node:assert";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { repositoryRoot } from "../../shared/root.js";
-import { waitFor } from "../wait-for.js";
-import { startKubernetes } from "./start-kubernetes.js";
+import { repositoryRoot } from "../../shared/root.ts";
+import { waitFor } from "../wait-for.ts";
+import { startKubernetes } from "./start-kubernetes.ts";
 
 const [directory = "", ...archives] = process.argv.slice(2);
 if (process.env.OCTOPII_TEST_ISOLATED === undefined)

@@ -2,8 +2,8 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ApiServer, startApiServer } from "../api-server.js";
-import { createShell, type Shell } from "../shell.js";
+import { type ApiServer, startApiServer } from "../api-server.ts";
+import { createShell, type Shell } from "../shell.ts";
 
 /** The address that isolate.sh gives the bridge. */
 const gateway = "10.0.0.1";

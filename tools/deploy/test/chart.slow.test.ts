@@ -1,11 +1,11 @@
 import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { readText } from "../../shared/files.js";
-import { findProgram } from "../../shared/find-program.js";
-import { type ApiServer, startApiServer } from "../api-server.js";
-import { deployDirectory, renderChart } from "../manifest.js";
-import { createShell, type Shell } from "../shell.js";
+import { readText } from "../../shared/files.ts";
+import { findProgram } from "../../shared/find-program.ts";
+import { type ApiServer, startApiServer } from "../api-server.ts";
+import { deployDirectory, renderChart } from "../manifest.ts";
+import { createShell, type Shell } from "../shell.ts";
 
 const required = { image: "octopii", secretName: "shop" };
 const render = (values: object) => renderChart("shop", { ...required, ...values });

@@ -5,11 +5,11 @@ import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
-import { runCreateApp } from "../../install/test/template-project.js";
-import { readText } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { findSkipReason, ImageStore } from "../images.js";
-import { type Podman, podmanPrograms, startPodman } from "../podman.js";
+import { runCreateApp } from "../../install/test/template-project.ts";
+import { readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { findSkipReason, ImageStore } from "../images.ts";
+import { type Podman, podmanPrograms, startPodman } from "../podman.ts";
 
 const timeoutMs = 1_200_000;
 vi.setConfig({ testTimeout: timeoutMs, hookTimeout: timeoutMs });

@@ -3,12 +3,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { describe, expect, it, type TestContext } from "vitest";
-import { getMigrationLimits } from "../../../packages/core/src/cluster/leadership/leader-pause.js";
-import { resolveNodeOptions } from "../../../packages/core/src/options/resolve-options.js";
-import { readText } from "../../shared/files.js";
-import { findProgram } from "../../shared/find-program.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { deployDirectory, type PodSpec, renderChart } from "../manifest.js";
+import { getMigrationLimits } from "../../../packages/core/src/cluster/leadership/leader-pause.ts";
+import { resolveNodeOptions } from "../../../packages/core/src/options/resolve-options.ts";
+import { readText } from "../../shared/files.ts";
+import { findProgram } from "../../shared/find-program.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { deployDirectory, type PodSpec, renderChart } from "../manifest.ts";
 
 const read = (file: string): string => readText(deployDirectory, file);
 

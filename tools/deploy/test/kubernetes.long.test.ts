@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { runCreateApp } from "../../install/test/template-project.js";
-import type { ImageStore } from "../images.js";
-import { runUnderKubelet } from "./run-under-kubelet.js";
+import { runCreateApp } from "../../install/test/template-project.ts";
+import type { ImageStore } from "../images.ts";
+import { runUnderKubelet } from "./run-under-kubelet.ts";
 
 async function buildImages(images: ImageStore, directory: string): Promise<string[]> {
   await images.buildOctopii();

@@ -1,9 +1,9 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { runStep } from "../../shared/run.js";
-import type { ImageStore } from "../images.js";
-import { runUnderKubelet } from "./run-under-kubelet.js";
+import { runStep } from "../../shared/run.ts";
+import type { ImageStore } from "../images.ts";
+import { runUnderKubelet } from "./run-under-kubelet.ts";
 
 /** Builds the counter's image from the built packages. The CLI depends on all that it imports. */
 async function buildImage(images: ImageStore, directory: string): Promise<string[]> {

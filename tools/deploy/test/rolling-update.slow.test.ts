@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { connect } from "../../../packages/extensions/store/src/index.js";
-import type { ShopName, shops } from "../../../packages/extensions/store/test/schema/shop.js";
-import { bundleProgram } from "../../build/test/bundle-program.js";
-import type { ShopReport } from "./shop-node.js";
+import { connect } from "../../../packages/extensions/store/src/index.ts";
+import type { ShopName, shops } from "../../../packages/extensions/store/test/schema/shop.ts";
+import { bundleProgram } from "../../build/test/bundle-program.ts";
+import type { ShopReport } from "./shop-node.ts";
 
 const ids = [1, 2, 3];
 const waitOptions = { timeout: 60_000 };

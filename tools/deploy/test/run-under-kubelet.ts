@@ -2,10 +2,10 @@ import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { onTestFinished, type TestContext } from "vitest";
-import { findProgram } from "../../shared/find-program.js";
-import { run, scriptCommand } from "../../shared/run.js";
-import { findSkipReason, ImageStore } from "../images.js";
-import { toolPath } from "../shell.js";
+import { findProgram } from "../../shared/find-program.ts";
+import { run, scriptCommand } from "../../shared/run.ts";
+import { findSkipReason, ImageStore } from "../images.ts";
+import { toolPath } from "../shell.ts";
 
 const programs = [
   ...["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kubectl"],

@@ -3,9 +3,9 @@
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { createHttpHandler } from "../../../packages/extensions/http/src/index.js";
-import { memoryEngine, startNode } from "../../../packages/extensions/store/src/index.js";
-import { type ShopName, shops } from "../../../packages/extensions/store/test/schema/shop.js";
+import { createHttpHandler } from "../../../packages/extensions/http/src/index.ts";
+import { memoryEngine, startNode } from "../../../packages/extensions/store/src/index.ts";
+import { type ShopName, shops } from "../../../packages/extensions/store/test/schema/shop.ts";
 
 export interface ShopReport {
   readonly isReady: boolean;

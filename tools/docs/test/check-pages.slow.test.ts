@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from "vitest";
-import { checkPages } from "../check-pages.js";
+import { checkPages } from "../check-pages.ts";
 
 const block = (info: string, ...lines: string[]) => [`\`\`\`${info}`, ...lines, "```\n"].join("\n");
 const prelude = (code: string) => `<!-- prelude\n${code}\n-->\n\n`;

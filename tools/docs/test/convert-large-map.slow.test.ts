@@ -13,10 +13,10 @@ import {
   connect,
   defineStateMachine,
   restoreBackup,
-} from "../../../packages/core/src/index.js";
-import { callByName } from "../../../packages/core/src/internal.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { parseCodeBlocks } from "../code-blocks.js";
+} from "../../../packages/core/src/index.ts";
+import { callByName } from "../../../packages/core/src/internal.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { parseCodeBlocks } from "../code-blocks.ts";
 
 const isLong = Boolean(process.env.OCTOPII_TEST_LONG);
 const rows = isLong ? 1_000_000 : 10_000;

@@ -5,12 +5,12 @@
 import { existsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, type TestContext } from "vitest";
-import { program } from "../../../packages/extensions/cli/test/support/program.js";
-import type { Template } from "../../install/copy-starter.js";
-import { readText } from "../../shared/files.js";
-import { findProgram } from "../../shared/find-program.js";
-import { parseCodeBlocks } from "../code-blocks.js";
-import { controlService, createHosts } from "./hosts.js";
+import { program } from "../../../packages/extensions/cli/test/support/program.ts";
+import type { Template } from "../../install/copy-starter.ts";
+import { readText } from "../../shared/files.ts";
+import { findProgram } from "../../shared/find-program.ts";
+import { parseCodeBlocks } from "../code-blocks.ts";
+import { controlService, createHosts } from "./hosts.ts";
 
 const page = "docs/tutorial/deploy.md";
 const blocks = parseCodeBlocks(page);

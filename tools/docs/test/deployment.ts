@@ -1,8 +1,8 @@
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { program } from "../../../packages/extensions/cli/test/support/program.js";
-import { createHosts, type Hosts } from "./hosts.js";
+import { program } from "../../../packages/extensions/cli/test/support/program.ts";
+import { createHosts, type Hosts } from "./hosts.ts";
 
 const hostIds = [1, 2, 3, 4, 5, 6];
 

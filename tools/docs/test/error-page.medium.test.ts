@@ -1,12 +1,12 @@
 import { expect, it } from "vitest";
-import { readText } from "../../shared/files.js";
+import { readText } from "../../shared/files.ts";
 import {
   alarmsPath,
   errorPagePath,
   parseEntries,
   readSources,
   renderErrorPage,
-} from "../error-page.js";
+} from "../error-page.ts";
 
 const sources = readSources();
 const entries = parseEntries(sources);

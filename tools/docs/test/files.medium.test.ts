@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { createNode, type Node } from "../../../packages/core/src/index.js";
-import { compileExample } from "../example.js";
-import { loadExample } from "./load-example.js";
+import { createNode, type Node } from "../../../packages/core/src/index.ts";
+import { compileExample } from "../example.ts";
+import { loadExample } from "./load-example.ts";
 
 it("runs the page's routes on a node", async () => {
   const example = loadExample("docs/build/files.md", "// routes.ts");

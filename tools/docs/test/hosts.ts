@@ -4,9 +4,9 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { onTestFinished } from "vitest";
-import { checkBuild } from "../../../packages/extensions/cli/test/support/program.js";
-import type { Template } from "../../install/copy-starter.js";
-import { copyTemplate } from "../../install/test/template-project.js";
+import { checkBuild } from "../../../packages/extensions/cli/test/support/program.ts";
+import type { Template } from "../../install/copy-starter.ts";
+import { copyTemplate } from "../../install/test/template-project.ts";
 
 /** Replaces `systemctl` for the service `myapp` of `$HOST`, and logs each call in `events`. */
 export const controlService = `echo "$1 \${HOST##*/}" >>"$ROOT/events"

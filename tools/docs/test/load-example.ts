@@ -1,8 +1,8 @@
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect } from "vitest";
-import { readText } from "../../shared/files.js";
-import { parseCodeBlocks } from "../code-blocks.js";
-import { type Example, writeExamples } from "../example.js";
+import { readText } from "../../shared/files.ts";
+import { parseCodeBlocks } from "../code-blocks.ts";
+import { type Example, writeExamples } from "../example.ts";
 
 /** Returns the first TypeScript block that contains `marker`, after edits to the page's text. */
 export function loadExample(

@@ -4,9 +4,9 @@ import { text } from "node:stream/consumers";
 import { pathToFileURL } from "node:url";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it } from "vitest";
-import { createNode, keyValueStore } from "../../../packages/core/src/index.js";
-import { compileExample } from "../example.js";
-import { loadExample } from "./load-example.js";
+import { createNode, keyValueStore } from "../../../packages/core/src/index.ts";
+import { compileExample } from "../example.ts";
+import { loadExample } from "./load-example.ts";
 
 it("merges the nodes' folders `files` with the changelog's loop", async () => {
   const example = compileExample(loadExample("CHANGELOG.md", "importFolder"));

@@ -6,10 +6,10 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { findProgram } from "../../shared/find-program.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { Deployment } from "./deployment.js";
-import { readSections, TaskPage } from "./task-page.js";
+import { findProgram } from "../../shared/find-program.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { Deployment } from "./deployment.ts";
+import { readSections, TaskPage } from "./task-page.ts";
 
 const sections = readSections();
 /** The check with which every task ends. */

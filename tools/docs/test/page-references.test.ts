@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { inspectLinks } from "../../lint/documents.js";
-import { listFiles, readText } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { alarmsPath, parseEntries, readSources } from "../error-page.js";
+import { inspectLinks } from "../../lint/documents.ts";
+import { listFiles, readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { alarmsPath, parseEntries, readSources } from "../error-page.ts";
 
 const sources = readSources();
 

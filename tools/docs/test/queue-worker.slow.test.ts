@@ -2,8 +2,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { expect, it, onTestFinished } from "vitest";
-import { compileExample } from "../example.js";
-import { loadExample } from "./load-example.js";
+import { compileExample } from "../example.ts";
+import { loadExample } from "./load-example.ts";
 
 const jobCount = 400;
 const kills = 8;

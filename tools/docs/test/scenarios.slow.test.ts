@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { compileExample, type Example } from "../example.js";
-import { runExample } from "../run-example.js";
-import { loadExample } from "./load-example.js";
+import { compileExample, type Example } from "../example.ts";
+import { runExample } from "../run-example.ts";
+import { loadExample } from "./load-example.ts";
 
 const timeout = 120_000;
 

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, it } from "vitest";
-import { listFiles, readText } from "../../shared/files.js";
-import { writeSourcePages } from "../source-pages.js";
+import { listFiles, readText } from "../../shared/files.ts";
+import { writeSourcePages } from "../source-pages.ts";
 
 /** Returns the source pages of a repository that has `files`, by path. */
 async function build(files: Record<string, string>): Promise<Record<string, string>> {

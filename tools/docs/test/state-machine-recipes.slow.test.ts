@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createNode, type Node, type StateMachine } from "../../../packages/core/src/index.js";
-import { loadExample } from "./load-example.js";
+import { createNode, type Node, type StateMachine } from "../../../packages/core/src/index.ts";
+import { loadExample } from "./load-example.ts";
 
 type OrderEvent = { id: string; item: string };
 

@@ -7,10 +7,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
-import { copyTemplate, editFile } from "../../install/test/template-project.js";
-import { readText } from "../../shared/files.js";
-import { findProgram } from "../../shared/find-program.js";
-import { parseCodeBlocks } from "../code-blocks.js";
+import { copyTemplate, editFile } from "../../install/test/template-project.ts";
+import { readText } from "../../shared/files.ts";
+import { findProgram } from "../../shared/find-program.ts";
+import { parseCodeBlocks } from "../code-blocks.ts";
 
 const page = "docs/tutorial/first-state-machine.md";
 const text = readText(page);

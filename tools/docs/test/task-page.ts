@@ -1,10 +1,10 @@
 import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { expect } from "vitest";
-import { toAnchor } from "../../lint/documents.js";
-import { readText } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { parseCodeBlocks } from "../code-blocks.js";
+import { toAnchor } from "../../lint/documents.ts";
+import { readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { parseCodeBlocks } from "../code-blocks.ts";
 
 const listCodeSpans = (text: string): string[] =>
   [...text.matchAll(/`([^`\n]+)`/g)].map(([, code = ""]) => code);

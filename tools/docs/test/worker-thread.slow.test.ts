@@ -6,9 +6,9 @@ import { text } from "node:stream/consumers";
 import { pathToFileURL } from "node:url";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { connect } from "../../../packages/core/src/client/index.js";
-import { compileExample } from "../example.js";
-import { loadExample } from "./load-example.js";
+import { connect } from "../../../packages/core/src/client/index.ts";
+import { compileExample } from "../example.ts";
+import { loadExample } from "./load-example.ts";
 
 const applicationProbes = `
 import { existsSync, writeFileSync } from "node:fs";

@@ -1,9 +1,9 @@
 import { dirname, join } from "node:path";
 import { compileFunction } from "node:vm";
 import { expect, it } from "vitest";
-import { readText } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { listEntries, listPublicPackages } from "../../shared/workspace.js";
+import { readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { listEntries, listPublicPackages } from "../../shared/workspace.ts";
 
 /** Matches a static import or an export list, in the form that the build writes. */
 const declaration = /^(?:import |export [{*])[^;]*;$/gm;

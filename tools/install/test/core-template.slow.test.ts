@@ -7,8 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { readText } from "../../shared/files.js";
-import { copyTemplate, DevProcess, editFile, readScript, runCli } from "./template-project.js";
+import { readText } from "../../shared/files.ts";
+import { copyTemplate, DevProcess, editFile, readScript, runCli } from "./template-project.ts";
 
 const ids = [1, 2, 3];
 const patiently = { timeout: 120_000 };

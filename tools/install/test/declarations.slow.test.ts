@@ -3,9 +3,9 @@ import { cpSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { beforeAll, expect, test } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
-import { listPublicPackages } from "../../shared/workspace.js";
-import { typedPrograms } from "./typed-programs.js";
+import { repositoryRoot } from "../../shared/root.ts";
+import { listPublicPackages } from "../../shared/workspace.ts";
+import { typedPrograms } from "./typed-programs.ts";
 
 /** With `declaration`, TypeScript must be able to import the inferred type of each export. */
 const program = `

@@ -3,14 +3,14 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, it } from "vitest";
-import { parseCodeBlocks } from "../../docs/code-blocks.js";
-import { listFiles } from "../../shared/files.js";
-import { findProgram } from "../../shared/find-program.js";
-import { isRegistryReachable, registryEnv } from "../../shared/registry.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { runChecked, runStep } from "../../shared/run.js";
-import { listEntries, listPublicPackages } from "../../shared/workspace.js";
-import { resolveThirdParty } from "../vendor-packages.js";
+import { parseCodeBlocks } from "../../docs/code-blocks.ts";
+import { listFiles } from "../../shared/files.ts";
+import { findProgram } from "../../shared/find-program.ts";
+import { isRegistryReachable, registryEnv } from "../../shared/registry.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { runChecked, runStep } from "../../shared/run.ts";
+import { listEntries, listPublicPackages } from "../../shared/workspace.ts";
+import { resolveThirdParty } from "../vendor-packages.ts";
 
 const timeout = 900_000;
 const blocks = ["README.md", "packages/walrus/README.md", "packages/rpc/README.md"].flatMap(

@@ -8,17 +8,17 @@ import { promisify } from "node:util";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { inspectLinks } from "../../lint/documents.js";
-import { findReachableFiles } from "../../lint/tarball-contents.js";
-import { readText } from "../../shared/files.js";
-import { findProgram } from "../../shared/find-program.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { copyStarter } from "../copy-starter.js";
-import { resolveProject } from "../install-packages.js";
-import { runYarn } from "../run-yarn.js";
-import { resolveThirdParty, selectPackages, vendorPackages } from "../vendor-packages.js";
-import { expectBodyLimit, expectPrivateOps } from "./exposure.js";
-import { cli, copyTemplate, DevProcess, readScript } from "./template-project.js";
+import { inspectLinks } from "../../lint/documents.ts";
+import { findReachableFiles } from "../../lint/tarball-contents.ts";
+import { readText } from "../../shared/files.ts";
+import { findProgram } from "../../shared/find-program.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { copyStarter } from "../copy-starter.ts";
+import { resolveProject } from "../install-packages.ts";
+import { runYarn } from "../run-yarn.ts";
+import { resolveThirdParty, selectPackages, vendorPackages } from "../vendor-packages.ts";
+import { expectBodyLimit, expectPrivateOps } from "./exposure.ts";
+import { cli, copyTemplate, DevProcess, readScript } from "./template-project.ts";
 
 describe("install-into", () => {
   /** Vendors rpc and interfaces with their real manifests, and code that exports `build`. */

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { writeFiles } from "../../shared/files.js";
-import { editFile } from "./template-project.js";
+import { writeFiles } from "../../shared/files.ts";
+import { editFile } from "./template-project.ts";
 
 /** An expression that both the server and the browser evaluate. */
 export const sampleSource = `({

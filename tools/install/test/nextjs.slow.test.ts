@@ -20,13 +20,13 @@ import {
   type TestContext,
   vi,
 } from "vitest";
-import { findProgram } from "../../shared/find-program.js";
-import { isRegistryReachable } from "../../shared/registry.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { createToolEnvironment, runStep } from "../../shared/run.js";
-import { expectBodyLimit, expectPrivateOps } from "./exposure.js";
-import { addProbe, sampleSource } from "./nextjs-probe.js";
-import { editFile, runCreateApp } from "./template-project.js";
+import { findProgram } from "../../shared/find-program.ts";
+import { isRegistryReachable } from "../../shared/registry.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { createToolEnvironment, runStep } from "../../shared/run.ts";
+import { expectBodyLimit, expectPrivateOps } from "./exposure.ts";
+import { addProbe, sampleSource } from "./nextjs-probe.ts";
+import { editFile, runCreateApp } from "./template-project.ts";
 
 const timeout = 240_000;
 /** Vitest sets `NODE_ENV`, which Next.js must choose itself. */

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { beforeAll, expect, it } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
-import { run } from "../../shared/run.js";
+import { repositoryRoot } from "../../shared/root.ts";
+import { run } from "../../shared/run.ts";
 
 const root = createSuiteDirectory();
 const [older, newer] = [1_700_000_000, 1_700_000_100];

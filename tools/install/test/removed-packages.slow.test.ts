@@ -4,9 +4,9 @@ import { dirname, join } from "node:path";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, it } from "vitest";
-import { bundleProgram } from "../../build/test/bundle-program.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { listPublicPackages } from "../../shared/workspace.js";
+import { bundleProgram } from "../../build/test/bundle-program.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { listPublicPackages } from "../../shared/workspace.ts";
 
 /** Creates a project with the wanted packages and their dependencies, except the removed ones. */
 function createProject(wanted: string[], removed: string[] = []): string {

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { copyTemplate, DevProcess, editFile, runCli } from "./template-project.js";
+import { copyTemplate, DevProcess, editFile, runCli } from "./template-project.ts";
 
 /** The second release adds an optional field to a command and to its table, and indexes it. */
 const edits = [

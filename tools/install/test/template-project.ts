@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, onTestFinished } from "vitest";
-import { readText } from "../../shared/files.js";
-import { registryEnv } from "../../shared/registry.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { runChecked, scriptCommand } from "../../shared/run.js";
-import { copyStarter, type Template } from "../copy-starter.js";
+import { readText } from "../../shared/files.ts";
+import { registryEnv } from "../../shared/registry.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { runChecked, scriptCommand } from "../../shared/run.ts";
+import { copyStarter, type Template } from "../copy-starter.ts";
 
 export const cli: string = join(repositoryRoot, "packages/extensions/cli/dist/main.js");
 

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
-import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "../documents.js";
-import { formatMarkdown } from "../markdown.js";
+import { repositoryRoot } from "../../shared/root.ts";
+import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "../documents.ts";
+import { formatMarkdown } from "../markdown.ts";
 
 it.each([
   ["[a](./gone.md)", "does not exist"],

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { inspectErrorMessages } from "../error-messages.js";
+import { inspectErrorMessages } from "../error-messages.ts";
 
 it.each([
   ['if (error.message.includes("full")) retry();', 1],

@@ -1,7 +1,7 @@
 import { basename, join } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, it } from "vitest";
-import { findUnnamedTypes } from "../find-unnamed-types.js";
+import { findUnnamedTypes } from "../find-unnamed-types.ts";
 
 const files = {
   "index.d.ts": `export { type Client, define, open } from "./private.js";`,

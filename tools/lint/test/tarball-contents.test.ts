@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { createSync } from "tar";
 import { beforeEach, describe, expect, it } from "vitest";
-import type { Manifest } from "../../shared/workspace.js";
-import { extractTarball, findReachableFiles, inspectContents } from "../tarball-contents.js";
+import type { Manifest } from "../../shared/workspace.ts";
+import { extractTarball, findReachableFiles, inspectContents } from "../tarball-contents.ts";
 
 const manifest: Manifest = {
   name: "@octopii/sample",

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { beforeEach, expect, it, vi } from "vitest";
-import { findProgram } from "../../shared/find-program.js";
-import { runStep } from "../../shared/run.js";
+import { findProgram } from "../../shared/find-program.ts";
+import { runStep } from "../../shared/run.ts";
 
 const timeoutMs = 900_000;
 vi.setConfig({ testTimeout: timeoutMs });

@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Mutants of @octopii/core: the bootstrap rule and the repair of damaged directories. */
 export const coreRecoveryMutants: MutantsByFile = {

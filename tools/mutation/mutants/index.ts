@@ -1,18 +1,18 @@
-import type { Mutant, MutantsByFile } from "../mutant.js";
-import { coreRecoveryMutants } from "./core-recovery.js";
-import { raftElectionsMutants } from "./raft-elections.js";
-import { raftExtensionsMutants } from "./raft-extensions.js";
-import { raftLogMutants } from "./raft-log.js";
-import { raftMembershipMutants } from "./raft-membership.js";
-import { raftNodeMutants } from "./raft-node.js";
-import { raftPausesMutants } from "./raft-pauses.js";
-import { raftReadsMutants } from "./raft-reads.js";
-import { raftRecoveryMutants } from "./raft-recovery.js";
-import { raftServerMutants } from "./raft-server.js";
-import { sessionMutants } from "./sessions.js";
-import { singleNodeRulesMutants } from "./single-node-rules.js";
-import { storageIdMutants } from "./storage-ids.js";
-import { walrusMutants } from "./walrus.js";
+import type { Mutant, MutantsByFile } from "../mutant.ts";
+import { coreRecoveryMutants } from "./core-recovery.ts";
+import { raftElectionsMutants } from "./raft-elections.ts";
+import { raftExtensionsMutants } from "./raft-extensions.ts";
+import { raftLogMutants } from "./raft-log.ts";
+import { raftMembershipMutants } from "./raft-membership.ts";
+import { raftNodeMutants } from "./raft-node.ts";
+import { raftPausesMutants } from "./raft-pauses.ts";
+import { raftReadsMutants } from "./raft-reads.ts";
+import { raftRecoveryMutants } from "./raft-recovery.ts";
+import { raftServerMutants } from "./raft-server.ts";
+import { sessionMutants } from "./sessions.ts";
+import { singleNodeRulesMutants } from "./single-node-rules.ts";
+import { storageIdMutants } from "./storage-ids.ts";
+import { walrusMutants } from "./walrus.ts";
 
 /** All mutants. */
 export const mutants: readonly Mutant[] = [

@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Mutants of voting, terms and leadership transfer. */
 export const raftElectionsMutants: MutantsByFile = {

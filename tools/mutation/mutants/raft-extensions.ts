@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Mutants of membership probes, resumable snapshots and overload protection. */
 export const raftExtensionsMutants: MutantsByFile = {

@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Mutants of log replication, commitment, durability and snapshots. */
 export const raftLogMutants: MutantsByFile = {

@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Mutants of configuration changes. */
 export const raftMembershipMutants: MutantsByFile = {

@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Mutants of the node that drives the Raft core, and of the wire codec. */
 export const raftNodeMutants: MutantsByFile = {

@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Bugs in the announced pause of a leader. */
 export const raftPausesMutants: MutantsByFile = {

@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Mutants of a follower's recovery from data loss. */
 export const raftRecoveryMutants: MutantsByFile = {

@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Mutants of a member's log, snapshots and data directory. */
 export const raftServerMutants: MutantsByFile = {

@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Mutants of sessions, which apply each command once and in its caller's order. */
 export const sessionMutants: MutantsByFile = {

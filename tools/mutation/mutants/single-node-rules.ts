@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Mutants that let a wiped node create a second cluster. */
 export const singleNodeRulesMutants: MutantsByFile = {

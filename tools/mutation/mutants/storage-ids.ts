@@ -1,4 +1,4 @@
-import type { MutantsByFile } from "../mutant.js";
+import type { MutantsByFile } from "../mutant.ts";
 
 /** Mutants of the rules that tie a vote to one data directory. */
 export const storageIdMutants: MutantsByFile = {

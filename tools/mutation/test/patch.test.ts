@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { applyPatch } from "../patch.js";
+import { applyPatch } from "../patch.ts";
 
 const patch = (source: string, find: string) => applyPatch(source, { find, replace: "X" });
 

@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { findFailingSeed } from "../simulator.js";
+import { findFailingSeed } from "../simulator.ts";
 
 it("ignores a seed that also fails in the control run", async () => {
   const directory = createTestDirectory();

@@ -2,10 +2,10 @@ import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, it } from "vitest";
-import { readText } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { runStep } from "../../shared/run.js";
-import { listPackages, listPublicPackages } from "../../shared/workspace.js";
+import { readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { runStep } from "../../shared/run.ts";
+import { listPackages, listPublicPackages } from "../../shared/workspace.ts";
 
 it("raises all packages by one minor version and extends the changelog", async () => {
   const root = createTestDirectory();

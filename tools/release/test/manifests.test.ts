@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { listRequiredPeers, resolveThirdParty } from "../../install/vendor-packages.js";
-import { listFiles, readText } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { listPublicPackages } from "../../shared/workspace.js";
-import { readExample } from "../read-example.js";
+import { listRequiredPeers, resolveThirdParty } from "../../install/vendor-packages.ts";
+import { listFiles, readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { listPublicPackages } from "../../shared/workspace.ts";
+import { readExample } from "../read-example.ts";
 
 /** docs/dependencies.md names the internals that the packages use. */
 const pinned = ["@matrixai/quic", "lmdb", "xxhash-wasm"];

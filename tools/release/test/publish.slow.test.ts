@@ -7,10 +7,10 @@ import { text } from "node:stream/consumers";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { createSync } from "tar";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
-import { writeFiles } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { runStep } from "../../shared/run.js";
-import { checkReleaseCommit } from "../pack-release.js";
+import { writeFiles } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { runStep } from "../../shared/run.ts";
+import { checkReleaseCommit } from "../pack-release.ts";
 
 let cwd = "";
 let env: NodeJS.ProcessEnv = {};

@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { isDocument, listFiles, readText } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { listPublicPackages } from "../../shared/workspace.js";
-import { sortByDependencies } from "../pack-release.js";
-import { removeUnpublishedNote } from "../remove-unpublished-note.js";
-import { parseRepositoryUrl } from "../repository-url.js";
-import { linkToRepository } from "../stage-package.js";
+import { isDocument, listFiles, readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { listPublicPackages } from "../../shared/workspace.ts";
+import { sortByDependencies } from "../pack-release.ts";
+import { removeUnpublishedNote } from "../remove-unpublished-note.ts";
+import { parseRepositoryUrl } from "../repository-url.ts";
+import { linkToRepository } from "../stage-package.ts";
 
 const url = "https://github.com/some-owner/name.js";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { describeFailure, run } from "../run.js";
+import { describeFailure, run } from "../run.ts";
 
 describe("run", () => {
   it("captures the output and the exit code", async () => {

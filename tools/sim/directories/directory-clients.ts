@@ -1,5 +1,5 @@
-import { isCoreError } from "../../../packages/core/src/index.js";
-import { isDefiniteFailure } from "../../../packages/testkit/simulator/src/cluster/calls.js";
+import { isCoreError } from "../../../packages/core/src/index.ts";
+import { isDefiniteFailure } from "../../../packages/testkit/simulator/src/cluster/calls.ts";
 import {
   checkEvents,
   createHistoryRecorder,
@@ -7,12 +7,12 @@ import {
   type StoreInput,
   type StoreOutput,
   storeModel,
-} from "../../../packages/testkit/simulator/src/linearizability/index.js";
-import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import { isKept } from "../../../packages/testkit/simulator/src/plan/plan.js";
-import type { Workload } from "../../../packages/testkit/simulator/src/service/service.js";
-import type { DirectoryCluster } from "./directory-cluster.js";
-import type { SimulatedDirectory } from "./simulated-directory.js";
+} from "../../../packages/testkit/simulator/src/linearizability/index.ts";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import { isKept } from "../../../packages/testkit/simulator/src/plan/plan.ts";
+import type { Workload } from "../../../packages/testkit/simulator/src/service/service.ts";
+import type { DirectoryCluster } from "./directory-cluster.ts";
+import type { SimulatedDirectory } from "./simulated-directory.ts";
 
 const intervalMs = 70;
 /** Check-quorum takes up to two election timeouts, on a clock that may be slow. */

@@ -1,21 +1,21 @@
-import type { NodeEvent } from "../../../packages/core/src/index.js";
-import type { Message } from "../../../packages/raft/src/index.js";
+import type { NodeEvent } from "../../../packages/core/src/index.ts";
+import type { Message } from "../../../packages/raft/src/index.ts";
 import {
   type RunListener,
   setCurrentRun,
-} from "../../../packages/testkit/simulator/src/io/current-run.js";
-import { SingleCluster } from "../../../packages/testkit/simulator/src/oracles/single-cluster.js";
+} from "../../../packages/testkit/simulator/src/io/current-run.ts";
+import { SingleCluster } from "../../../packages/testkit/simulator/src/oracles/single-cluster.ts";
 import {
   OracleViolation,
   runCheck,
   toViolation,
-} from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { ClusterPlan } from "../../../packages/testkit/simulator/src/plan/plan.js";
-import { getEventMark } from "../../../packages/testkit/simulator/src/run/marks.js";
-import type { Tracer } from "../../../packages/testkit/simulator/src/run/tracer.js";
-import type { World } from "../../../packages/testkit/testing/src/index.js";
-import { DirectoryOracle } from "./directory-oracle.js";
-import { type DirectoryOwner, SimulatedDirectory } from "./simulated-directory.js";
+} from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { ClusterPlan } from "../../../packages/testkit/simulator/src/plan/plan.ts";
+import { getEventMark } from "../../../packages/testkit/simulator/src/run/marks.ts";
+import type { Tracer } from "../../../packages/testkit/simulator/src/run/tracer.ts";
+import type { World } from "../../../packages/testkit/testing/src/index.ts";
+import { DirectoryOracle } from "./directory-oracle.ts";
+import { type DirectoryOwner, SimulatedDirectory } from "./simulated-directory.ts";
 
 /** The time within which a healthy cluster must reach a goal. */
 const livenessLimitMs = 30_000;

@@ -1,6 +1,6 @@
-import type { SeededRandom } from "../../../packages/testkit/testing/src/index.js";
-import type { DirectoryCluster } from "./directory-cluster.js";
-import type { SimulatedDirectory } from "./simulated-directory.js";
+import type { SeededRandom } from "../../../packages/testkit/testing/src/index.ts";
+import type { DirectoryCluster } from "./directory-cluster.ts";
+import type { SimulatedDirectory } from "./simulated-directory.ts";
 
 type Fault = (cluster: DirectoryCluster, random: SeededRandom) => Promise<void>;
 

@@ -1,15 +1,15 @@
-import type { NodeEvent } from "../../../packages/core/src/index.js";
+import type { NodeEvent } from "../../../packages/core/src/index.ts";
 import {
   type Configuration,
   type Entry,
   emptyConfiguration,
   type Message,
-} from "../../../packages/raft/src/index.js";
-import { chainHash } from "../../../packages/testkit/simulator/src/oracles/entry-hash.js";
-import { isQuorum } from "../../../packages/testkit/simulator/src/oracles/quorum.js";
-import { StorageIdHistory } from "../../../packages/testkit/simulator/src/oracles/storage-id-history.js";
-import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { SimulatedDirectory } from "./simulated-directory.js";
+} from "../../../packages/raft/src/index.ts";
+import { chainHash } from "../../../packages/testkit/simulator/src/oracles/entry-hash.ts";
+import { isQuorum } from "../../../packages/testkit/simulator/src/oracles/quorum.ts";
+import { StorageIdHistory } from "../../../packages/testkit/simulator/src/oracles/storage-id-history.ts";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { SimulatedDirectory } from "./simulated-directory.ts";
 
 /** What the events and messages of one directory have shown, across its restarts. */
 class Observed {

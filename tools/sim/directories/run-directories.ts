@@ -1,19 +1,19 @@
-import { runWithListener } from "../../../packages/testkit/simulator/src/io/current-run.js";
-import { isInLog } from "../../../packages/testkit/simulator/src/nemesis/lost-disks.js";
-import { toViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import { type ClusterPlan, isKept } from "../../../packages/testkit/simulator/src/plan/plan.js";
-import { makeWorld } from "../../../packages/testkit/simulator/src/run/cluster-run.js";
+import { runWithListener } from "../../../packages/testkit/simulator/src/io/current-run.ts";
+import { isInLog } from "../../../packages/testkit/simulator/src/nemesis/lost-disks.ts";
+import { toViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import { type ClusterPlan, isKept } from "../../../packages/testkit/simulator/src/plan/plan.ts";
+import { makeWorld } from "../../../packages/testkit/simulator/src/run/cluster-run.ts";
 import type {
   ClusterRunOptions,
   ClusterRunResult,
-} from "../../../packages/testkit/simulator/src/run/options.js";
-import { Tracer } from "../../../packages/testkit/simulator/src/run/tracer.js";
-import type { World } from "../../../packages/testkit/testing/src/index.js";
-import { prepareWalrus } from "../../../packages/walrus/src/index.js";
-import { keyValueService } from "../workloads/key-value-service.js";
-import { DirectoryClients } from "./directory-clients.js";
-import { DirectoryCluster } from "./directory-cluster.js";
-import { directoryFaults, mountVoters } from "./directory-faults.js";
+} from "../../../packages/testkit/simulator/src/run/options.ts";
+import { Tracer } from "../../../packages/testkit/simulator/src/run/tracer.ts";
+import type { World } from "../../../packages/testkit/testing/src/index.ts";
+import { prepareWalrus } from "../../../packages/walrus/src/index.ts";
+import { keyValueService } from "../workloads/key-value-service.ts";
+import { DirectoryClients } from "./directory-clients.ts";
+import { DirectoryCluster } from "./directory-cluster.ts";
+import { directoryFaults, mountVoters } from "./directory-faults.ts";
 
 /** The number of faults drawn, and those injected by kind. */
 interface FaultCounts {

@@ -4,20 +4,20 @@ import {
   type NodeEvent,
   type NodeOptions,
   type Replicated,
-} from "../../../packages/core/src/index.js";
-import { nodeOptionNames } from "../../../packages/core/src/options/resolve-options.js";
-import type { Transport } from "../../../packages/interfaces/src/index.js";
-import { hideRaftLimits, noopLogger } from "../../../packages/internal/common/src/index.js";
-import type { Message, PeerNetwork, PeerReceiver } from "../../../packages/raft/src/index.js";
+} from "../../../packages/core/src/index.ts";
+import { nodeOptionNames } from "../../../packages/core/src/options/resolve-options.ts";
+import type { Transport } from "../../../packages/interfaces/src/index.ts";
+import { hideRaftLimits, noopLogger } from "../../../packages/internal/common/src/index.ts";
+import type { Message, PeerNetwork, PeerReceiver } from "../../../packages/raft/src/index.ts";
 import {
   createInitialMembers,
   dataDirectory,
   identityPath,
-} from "../../../packages/testkit/simulator/src/cluster/simulated-member.js";
-import type { SimulatedNode } from "../../../packages/testkit/simulator/src/cluster/simulated-node.js";
-import type { ClusterPlan } from "../../../packages/testkit/simulator/src/plan/plan.js";
-import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
-import { StandaloneServer } from "../workloads/standalone-server.js";
+} from "../../../packages/testkit/simulator/src/cluster/simulated-member.ts";
+import type { SimulatedNode } from "../../../packages/testkit/simulator/src/cluster/simulated-node.ts";
+import type { ClusterPlan } from "../../../packages/testkit/simulator/src/plan/plan.ts";
+import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.ts";
+import { StandaloneServer } from "../workloads/standalone-server.ts";
 
 const cluster = "simulated";
 

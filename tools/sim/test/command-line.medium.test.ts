@@ -2,11 +2,11 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { readText } from "../../shared/files.js";
-import { type Arguments, readArguments } from "../arguments.js";
-import { explainFailures } from "../explain-failures.js";
-import { createPlan } from "../run-cluster.js";
-import type { SeedFailure } from "../summary.js";
+import { readText } from "../../shared/files.ts";
+import { type Arguments, readArguments } from "../arguments.ts";
+import { explainFailures } from "../explain-failures.ts";
+import { createPlan } from "../run-cluster.ts";
+import type { SeedFailure } from "../summary.ts";
 
 const { argv } = process;
 let directory = "";

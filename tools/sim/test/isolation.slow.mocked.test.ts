@@ -3,8 +3,8 @@ import {
   systemClock,
   systemRandom,
   systemScheduler,
-} from "../../../packages/internal/system/src/index.js";
-import { runCluster } from "../run-cluster.js";
+} from "../../../packages/internal/system/src/index.ts";
+import { runCluster } from "../run-cluster.ts";
 
 // A dependency that is not injected falls back to the system implementation. Trace hashes rarely
 // reveal this: log ids once came from the system and changed only one seed in 2,000.

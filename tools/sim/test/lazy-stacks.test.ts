@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { getStack } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import { runWithLazyStacks } from "../lazy-stacks.js";
+import { getStack } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import { runWithLazyStacks } from "../lazy-stacks.ts";
 
 const failed = (oracle: string) =>
   Promise.resolve({ failure: { oracle, message: getStack(new Error("planted")) } });

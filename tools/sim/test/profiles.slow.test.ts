@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { runCluster } from "../run-cluster.js";
+import { runCluster } from "../run-cluster.ts";
 
 const operatorMarks = [
   "single node restarted to grow",

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { beforeAll, describe, expect, it } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
-import { buildSimulator } from "../build-simulator.js";
+import { repositoryRoot } from "../../shared/root.ts";
+import { buildSimulator } from "../build-simulator.ts";
 
 let program = "";
 beforeAll(async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { runCluster } from "../run-cluster.js";
+import { runCluster } from "../run-cluster.ts";
 
 const plan = { operations: 60 };
 

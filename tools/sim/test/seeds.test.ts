@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { repositoryRoot } from "../../shared/root.js";
-import { chooseProfile } from "../choose-profile.js";
-import { deriveFirstSeed, getCommit } from "../commit.js";
-import { mixes, profiles } from "../profiles.js";
+import { repositoryRoot } from "../../shared/root.ts";
+import { chooseProfile } from "../choose-profile.ts";
+import { deriveFirstSeed, getCommit } from "../commit.ts";
+import { mixes, profiles } from "../profiles.ts";
 
 const memberProfiles = [
   "server",

@@ -1,14 +1,14 @@
 import { expect, it } from "vitest";
-import { encodeKey } from "../../../packages/extensions/store/src/data/encoding/keys.js";
-import { memoryEngine } from "../../../packages/extensions/store/src/data/engine/memory-engine.js";
-import { encodeEntry } from "../../../packages/extensions/store/src/data/machine/entry.js";
+import { encodeKey } from "../../../packages/extensions/store/src/data/encoding/keys.ts";
+import { memoryEngine } from "../../../packages/extensions/store/src/data/engine/memory-engine.ts";
+import { encodeEntry } from "../../../packages/extensions/store/src/data/machine/entry.ts";
 import {
   headKey,
   StoreMachine,
-} from "../../../packages/extensions/store/src/data/machine/store-machine.js";
-import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.js";
-import { systemClock, systemScheduler } from "../../../packages/internal/system/src/index.js";
-import { testStateMachine } from "../../../packages/testkit/simulator/src/machine-test/test-state-machine.js";
+} from "../../../packages/extensions/store/src/data/machine/store-machine.ts";
+import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.ts";
+import { systemClock, systemScheduler } from "../../../packages/internal/system/src/index.ts";
+import { testStateMachine } from "../../../packages/testkit/simulator/src/machine-test/test-state-machine.ts";
 
 it.each([
   ["memory", memoryEngine],

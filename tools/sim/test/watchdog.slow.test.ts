@@ -2,9 +2,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { afterEach, expect, it, vi } from "vitest";
-import { readText } from "../../shared/files.js";
-import type { Arguments } from "../arguments.js";
-import { runMany } from "../run-many.js";
+import { readText } from "../../shared/files.ts";
+import type { Arguments } from "../arguments.ts";
+import { runMany } from "../run-many.ts";
 
 const directory = createSuiteDirectory();
 afterEach(() => void vi.restoreAllMocks());

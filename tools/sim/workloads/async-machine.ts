@@ -1,6 +1,6 @@
-import { keyValueStore, type StateMachine } from "../../../packages/core/src/index.js";
-import type { Scheduler } from "../../../packages/interfaces/src/index.js";
-import { sleep } from "../../../packages/internal/common/src/index.js";
+import { keyValueStore, type StateMachine } from "../../../packages/core/src/index.ts";
+import type { Scheduler } from "../../../packages/interfaces/src/index.ts";
+import { sleep } from "../../../packages/internal/common/src/index.ts";
 
 /**
  * Wraps the key-value store as a database whose calls take simulated time. Its snapshot reads the

@@ -5,24 +5,24 @@ import {
   type Store,
   type Table,
   table,
-} from "../../../packages/extensions/store/src/index.js";
-import { isDefiniteFailure } from "../../../packages/testkit/simulator/src/cluster/calls.js";
-import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
+} from "../../../packages/extensions/store/src/index.ts";
+import { isDefiniteFailure } from "../../../packages/testkit/simulator/src/cluster/calls.ts";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.ts";
 import {
   type StoreInput,
   type StoreOutput,
   storeModel,
-} from "../../../packages/testkit/simulator/src/linearizability/index.js";
-import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.js";
+} from "../../../packages/testkit/simulator/src/linearizability/index.ts";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.ts";
 import {
   createStoreService,
   type TablesOf,
-} from "../../../packages/testkit/simulator/src/store/store-service.js";
-import type { SeededRandom } from "../../../packages/testkit/testing/src/index.js";
-import { CausalChecker, drawSessionRequest, type SessionRequest } from "./causal-checker.js";
-import { FeedChecker } from "./feed-checker.js";
-import type { KeyValueSizes } from "./key-value-service.js";
+} from "../../../packages/testkit/simulator/src/store/store-service.ts";
+import type { SeededRandom } from "../../../packages/testkit/testing/src/index.ts";
+import { CausalChecker, drawSessionRequest, type SessionRequest } from "./causal-checker.ts";
+import { FeedChecker } from "./feed-checker.ts";
+import type { KeyValueSizes } from "./key-value-service.ts";
 
 const accounts = 5;
 const initialBalance = 100;

@@ -6,12 +6,12 @@ import {
   type Store,
   type StoreNode,
   table,
-} from "../../../packages/extensions/store/src/index.js";
-import type { Clock } from "../../../packages/interfaces/src/index.js";
-import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import { toCoreError } from "../../../packages/testkit/simulator/src/store/store-service.js";
-import type { SeededRandom } from "../../../packages/testkit/testing/src/index.js";
+} from "../../../packages/extensions/store/src/index.ts";
+import type { Clock } from "../../../packages/interfaces/src/index.ts";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.ts";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import { toCoreError } from "../../../packages/testkit/simulator/src/store/store-service.ts";
+import type { SeededRandom } from "../../../packages/testkit/testing/src/index.ts";
 
 const userCount = 2;
 const timeoutMs = 1_000;

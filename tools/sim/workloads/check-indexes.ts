@@ -1,15 +1,15 @@
-import { decodeRow } from "../../../packages/extensions/store/src/admin.js";
+import { decodeRow } from "../../../packages/extensions/store/src/admin.ts";
 import type {
   EngineReader,
   IndexDefinition,
-} from "../../../packages/extensions/store/src/index.js";
-import { objectOrEmpty } from "../../../packages/internal/common/src/index.js";
-import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
+} from "../../../packages/extensions/store/src/index.ts";
+import { objectOrEmpty } from "../../../packages/internal/common/src/index.ts";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.ts";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
 import {
   isSameIndex,
   readRows,
-} from "../../../packages/testkit/simulator/src/store/stored-rows.js";
+} from "../../../packages/testkit/simulator/src/store/stored-rows.ts";
 
 // These checks read the stored rows, because an index's own methods skip the entries of missing
 // rows. They do not share the store's encoder: each indexed value must be null or a `<word>`.

@@ -1,9 +1,9 @@
-import { defineStore, isStoreError } from "../../../packages/extensions/store/src/index.js";
-import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.js";
-import { createStoreService } from "../../../packages/testkit/simulator/src/store/store-service.js";
-import type { SeededRandom } from "../../../packages/testkit/testing/src/index.js";
+import { defineStore, isStoreError } from "../../../packages/extensions/store/src/index.ts";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.ts";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.ts";
+import { createStoreService } from "../../../packages/testkit/simulator/src/store/store-service.ts";
+import type { SeededRandom } from "../../../packages/testkit/testing/src/index.ts";
 
 const retries = { maxAttempts: 3, retryDelayMs: 20 };
 

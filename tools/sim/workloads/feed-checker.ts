@@ -1,6 +1,6 @@
-import type { Scheduler } from "../../../packages/interfaces/src/index.js";
-import { getErrorCode } from "../../../packages/internal/common/src/index.js";
-import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
+import type { Scheduler } from "../../../packages/interfaces/src/index.ts";
+import { getErrorCode } from "../../../packages/internal/common/src/index.ts";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
 
 /** A watcher reopens its feed after this many changes, to test resuming within a revision. */
 const changesPerWatch = 21;

@@ -1,6 +1,6 @@
-import { topic } from "../../../packages/extensions/coordination/src/index.js";
-import { decodeRow } from "../../../packages/extensions/store/src/admin.js";
-import { mayHaveStoppedLeaders } from "../../../packages/extensions/store/src/features/jobs/run-dead-letter-command.js";
+import { topic } from "../../../packages/extensions/coordination/src/index.ts";
+import { decodeRow } from "../../../packages/extensions/store/src/admin.ts";
+import { mayHaveStoppedLeaders } from "../../../packages/extensions/store/src/features/jobs/run-dead-letter-command.ts";
 import {
   type CommandContext,
   type DeadLetter,
@@ -13,16 +13,16 @@ import {
   RetryAfterError,
   type Store,
   table,
-} from "../../../packages/extensions/store/src/index.js";
-import type { Scheduler } from "../../../packages/interfaces/src/index.js";
-import { getErrorCode } from "../../../packages/internal/common/src/index.js";
-import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.js";
+} from "../../../packages/extensions/store/src/index.ts";
+import type { Scheduler } from "../../../packages/interfaces/src/index.ts";
+import { getErrorCode } from "../../../packages/internal/common/src/index.ts";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.ts";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.ts";
 import {
   createStoreService,
   type TablesOf,
-} from "../../../packages/testkit/simulator/src/store/store-service.js";
+} from "../../../packages/testkit/simulator/src/store/store-service.ts";
 
 const concurrency = 2;
 const rateLimit = { max: 2, durationMs: 250 };

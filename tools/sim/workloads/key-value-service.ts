@@ -5,17 +5,17 @@ import {
   keyValueClient,
   keyValueStore,
   type Replicated,
-} from "../../../packages/core/src/index.js";
+} from "../../../packages/core/src/index.ts";
 import {
   type StoreInput,
   type StoreOutput,
   storeModel,
-} from "../../../packages/testkit/simulator/src/linearizability/index.js";
-import { hashBytes } from "../../../packages/testkit/simulator/src/oracles/entry-hash.js";
+} from "../../../packages/testkit/simulator/src/linearizability/index.ts";
+import { hashBytes } from "../../../packages/testkit/simulator/src/oracles/entry-hash.ts";
 import type {
   SimulatedService,
   Workload,
-} from "../../../packages/testkit/simulator/src/service/service.js";
+} from "../../../packages/testkit/simulator/src/service/service.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import type { SimulatedMember } from "../../../packages/testkit/simulator/src/cluster/simulated-member.js";
+import type { SimulatedMember } from "../../../packages/testkit/simulator/src/cluster/simulated-member.ts";
 
 /** A content starts with its number in this many bytes. */
 export const labelBytes = 8;

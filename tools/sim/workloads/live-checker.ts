@@ -3,12 +3,12 @@ import type {
   LiveResult,
   Store,
   StoreDefinition,
-} from "../../../packages/extensions/store/src/index.js";
-import type { Scheduler } from "../../../packages/interfaces/src/index.js";
-import { getErrorCode } from "../../../packages/internal/common/src/index.js";
-import { formatValue } from "../../../packages/testkit/simulator/src/linearizability/format-value.js";
-import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import { toCoreError } from "../../../packages/testkit/simulator/src/store/store-service.js";
+} from "../../../packages/extensions/store/src/index.ts";
+import type { Scheduler } from "../../../packages/interfaces/src/index.ts";
+import { getErrorCode } from "../../../packages/internal/common/src/index.ts";
+import { formatValue } from "../../../packages/testkit/simulator/src/linearizability/format-value.ts";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import { toCoreError } from "../../../packages/testkit/simulator/src/store/store-service.ts";
 
 const retryMs = 100;
 

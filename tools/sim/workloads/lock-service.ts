@@ -1,28 +1,28 @@
-import { isCoreError } from "../../../packages/core/src/index.js";
+import { isCoreError } from "../../../packages/core/src/index.ts";
 import {
   type CronRun,
   coordination,
   createCoordinator,
   isCoordinationError,
   withCron,
-} from "../../../packages/extensions/coordination/src/index.js";
+} from "../../../packages/extensions/coordination/src/index.ts";
 import {
   defineStore,
   isRejection,
   type Store,
   table,
-} from "../../../packages/extensions/store/src/index.js";
-import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
+} from "../../../packages/extensions/store/src/index.ts";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.ts";
 import {
   OracleViolation,
   toViolation,
-} from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.js";
+} from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.ts";
 import {
   createStoreService,
   type ProcessTime,
   toCoreError,
-} from "../../../packages/testkit/simulator/src/store/store-service.js";
+} from "../../../packages/testkit/simulator/src/store/store-service.ts";
 
 const names = ["a", "b", "c"];
 const semaphoreSize = 2;

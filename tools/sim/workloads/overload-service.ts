@@ -5,21 +5,21 @@ import {
   RetryAfterError,
   type Store,
   table,
-} from "../../../packages/extensions/store/src/index.js";
-import type { Clock } from "../../../packages/interfaces/src/index.js";
-import type { RunContext } from "../../../packages/testkit/simulator/src/cluster/fleet.js";
-import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { ClusterPlan } from "../../../packages/testkit/simulator/src/plan/plan.js";
+} from "../../../packages/extensions/store/src/index.ts";
+import type { Clock } from "../../../packages/interfaces/src/index.ts";
+import type { RunContext } from "../../../packages/testkit/simulator/src/cluster/fleet.ts";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.ts";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { ClusterPlan } from "../../../packages/testkit/simulator/src/plan/plan.ts";
 import type {
   GeneratorContext,
   SimulatedService,
-} from "../../../packages/testkit/simulator/src/service/service.js";
+} from "../../../packages/testkit/simulator/src/service/service.ts";
 import {
   createStoreService,
   type ProcessTime,
   type TablesOf,
-} from "../../../packages/testkit/simulator/src/store/store-service.js";
+} from "../../../packages/testkit/simulator/src/store/store-service.ts";
 
 /** The simulated time that a command of a flood takes. It is long, so that few calls suffice. */
 const costMs = 25;

@@ -3,32 +3,32 @@ import type {
   NodeOptions,
   QueryOptions,
   Replicated,
-} from "../../../packages/core/src/index.js";
-import { keyValueStore } from "../../../packages/core/src/index.js";
-import { tapNetwork } from "../../../packages/core/src/network/network-faults.js";
-import { toCallerError } from "../../../packages/core/src/protocol/error-mapping.js";
-import { CoreError } from "../../../packages/core/src/types/errors.js";
+} from "../../../packages/core/src/index.ts";
+import { keyValueStore } from "../../../packages/core/src/index.ts";
+import { tapNetwork } from "../../../packages/core/src/network/network-faults.ts";
+import { toCallerError } from "../../../packages/core/src/protocol/error-mapping.ts";
+import { CoreError } from "../../../packages/core/src/types/errors.ts";
 import {
   type Configuration,
   listMembers,
   type StateMachine as RaftStateMachine,
-} from "../../../packages/raft/src/index.js";
+} from "../../../packages/raft/src/index.ts";
 import {
   type RaftServer,
   type RaftServerDependencies,
   startRaftServer,
-} from "../../../packages/raft-server/src/index.js";
-import type { Calls } from "../../../packages/testkit/simulator/src/cluster/calls.js";
+} from "../../../packages/raft-server/src/index.ts";
+import type { Calls } from "../../../packages/testkit/simulator/src/cluster/calls.ts";
 import type {
   HostDependencies,
   HostedNode,
   ServiceHost,
-} from "../../../packages/testkit/simulator/src/cluster/service-host.js";
+} from "../../../packages/testkit/simulator/src/cluster/service-host.ts";
 import type {
   ListedMember,
   SimulatedNode,
   SimulatedStatus,
-} from "../../../packages/testkit/simulator/src/cluster/simulated-node.js";
+} from "../../../packages/testkit/simulator/src/cluster/simulated-node.ts";
 
 /** Runs the key-value state machine on `startRaftServer`, without a node of core. */
 export const standaloneServerHost: ServiceHost = {

@@ -5,14 +5,14 @@ import {
   type Store,
   table,
   type UniqueViolation,
-} from "../../../packages/extensions/store/src/index.js";
-import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.js";
-import { createStoreService } from "../../../packages/testkit/simulator/src/store/store-service.js";
-import type { SeededRandom } from "../../../packages/testkit/testing/src/index.js";
-import { checkIndexes, findIndexWork } from "./check-indexes.js";
-import { LiveChecker } from "./live-checker.js";
+} from "../../../packages/extensions/store/src/index.ts";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.ts";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.ts";
+import { createStoreService } from "../../../packages/testkit/simulator/src/store/store-service.ts";
+import type { SeededRandom } from "../../../packages/testkit/testing/src/index.ts";
+import { checkIndexes, findIndexWork } from "./check-indexes.ts";
+import { LiveChecker } from "./live-checker.ts";
 
 /** Indexed values are in angle brackets, so that {@link checkIndexes} finds them in an entry. */
 interface User {

@@ -6,25 +6,25 @@ import {
   type Node,
   restoreBackup,
   type StateMachine,
-} from "../../../packages/core/src/index.js";
-import type { EmbeddedStateMachine } from "../../../packages/core/src/types/state-machine.js";
-import { listBackups, replayBackup } from "../../../packages/extensions/backup/src/index.js";
-import { connectAdmin, createStoreMachine } from "../../../packages/extensions/store/src/admin.js";
-import { isStoreError, memoryEngine } from "../../../packages/extensions/store/src/index.js";
-import { noopLogger, sleep } from "../../../packages/internal/common/src/index.js";
-import type { RunContext } from "../../../packages/testkit/simulator/src/cluster/fleet.js";
-import type { MemberSetup } from "../../../packages/testkit/simulator/src/cluster/simulated-member.js";
-import { describeDifference } from "../../../packages/testkit/simulator/src/oracles/describe-difference.js";
-import { getStack } from "../../../packages/testkit/simulator/src/oracles/violation.js";
+} from "../../../packages/core/src/index.ts";
+import type { EmbeddedStateMachine } from "../../../packages/core/src/types/state-machine.ts";
+import { listBackups, replayBackup } from "../../../packages/extensions/backup/src/index.ts";
+import { connectAdmin, createStoreMachine } from "../../../packages/extensions/store/src/admin.ts";
+import { isStoreError, memoryEngine } from "../../../packages/extensions/store/src/index.ts";
+import { noopLogger, sleep } from "../../../packages/internal/common/src/index.ts";
+import type { RunContext } from "../../../packages/testkit/simulator/src/cluster/fleet.ts";
+import type { MemberSetup } from "../../../packages/testkit/simulator/src/cluster/simulated-member.ts";
+import { describeDifference } from "../../../packages/testkit/simulator/src/oracles/describe-difference.ts";
+import { getStack } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
 import type {
   SideTask,
   SimulatedService,
-} from "../../../packages/testkit/simulator/src/service/service.js";
-import { StoreReplica } from "../../../packages/testkit/simulator/src/store/store-replica.js";
+} from "../../../packages/testkit/simulator/src/service/service.ts";
+import { StoreReplica } from "../../../packages/testkit/simulator/src/store/store-replica.ts";
 import type {
   SeededRandom,
   SimulatedProcess,
-} from "../../../packages/testkit/testing/src/index.js";
+} from "../../../packages/testkit/testing/src/index.ts";
 
 const meanStepMs = 700;
 const pollMs = 200;

@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
-import { type Files, isCoreError, type Node } from "../../../packages/core/src/index.js";
-import { isHealthy } from "../../../packages/extensions/cli/src/status/cluster-health.js";
-import type { Scheduler } from "../../../packages/interfaces/src/index.js";
-import { sleep } from "../../../packages/internal/common/src/index.js";
-import { isDefiniteFailure } from "../../../packages/testkit/simulator/src/cluster/calls.js";
-import type { RunContext } from "../../../packages/testkit/simulator/src/cluster/fleet.js";
-import type { SimulatedMember } from "../../../packages/testkit/simulator/src/cluster/simulated-member.js";
+import { type Files, isCoreError, type Node } from "../../../packages/core/src/index.ts";
+import { isHealthy } from "../../../packages/extensions/cli/src/status/cluster-health.ts";
+import type { Scheduler } from "../../../packages/interfaces/src/index.ts";
+import { sleep } from "../../../packages/internal/common/src/index.ts";
+import { isDefiniteFailure } from "../../../packages/testkit/simulator/src/cluster/calls.ts";
+import type { RunContext } from "../../../packages/testkit/simulator/src/cluster/fleet.ts";
+import type { SimulatedMember } from "../../../packages/testkit/simulator/src/cluster/simulated-member.ts";
 import {
   checkEvents,
   createHistoryRecorder,
@@ -13,18 +13,18 @@ import {
   type StoreInput,
   type StoreOutput,
   storeModel,
-} from "../../../packages/testkit/simulator/src/linearizability/index.js";
-import { getStack } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import { isMembershipChange } from "../../../packages/testkit/simulator/src/plan/kinds.js";
-import { finalMembers } from "../../../packages/testkit/simulator/src/run/convergence.js";
-import type { SideTask } from "../../../packages/testkit/simulator/src/service/service.js";
+} from "../../../packages/testkit/simulator/src/linearizability/index.ts";
+import { getStack } from "../../../packages/testkit/simulator/src/oracles/violation.ts";
+import { isMembershipChange } from "../../../packages/testkit/simulator/src/plan/kinds.ts";
+import { finalMembers } from "../../../packages/testkit/simulator/src/run/convergence.ts";
+import type { SideTask } from "../../../packages/testkit/simulator/src/service/service.ts";
 import type {
   SeededRandom,
   SimulatedProcess,
-} from "../../../packages/testkit/testing/src/index.js";
-import { type Copy, CopyLister, labelBytes } from "./list-copies.js";
-import { connectClient, type RemoteClient } from "./typed/connect-client.js";
-import type { Service } from "./with-backup.js";
+} from "../../../packages/testkit/testing/src/index.ts";
+import { type Copy, CopyLister, labelBytes } from "./list-copies.ts";
+import { connectClient, type RemoteClient } from "./typed/connect-client.ts";
+import type { Service } from "./with-backup.ts";
 
 const meanPauseMs = 25;
 const maxPending = 4;

@@ -1,22 +1,22 @@
-import type { Node, StateMachine } from "../../../packages/core/src/index.js";
-import type { Scheduler } from "../../../packages/interfaces/src/index.js";
-import { sleep } from "../../../packages/internal/common/src/index.js";
+import type { Node, StateMachine } from "../../../packages/core/src/index.ts";
+import type { Scheduler } from "../../../packages/interfaces/src/index.ts";
+import { sleep } from "../../../packages/internal/common/src/index.ts";
 import {
   listStages,
   listStrategies,
   Rollout,
-} from "../../../packages/testkit/simulator/src/cluster/rollout.js";
-import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
+} from "../../../packages/testkit/simulator/src/cluster/rollout.ts";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.ts";
 import type {
   SideTask,
   SideTaskContext,
   SimulatedService,
-} from "../../../packages/testkit/simulator/src/service/service.js";
+} from "../../../packages/testkit/simulator/src/service/service.ts";
 import type {
   SeededRandom,
   SimulatedProcess,
-} from "../../../packages/testkit/testing/src/index.js";
-import { createAsyncMachine } from "./async-machine.js";
+} from "../../../packages/testkit/testing/src/index.ts";
+import { createAsyncMachine } from "./async-machine.ts";
 
 /** The cluster versions that the two releases support. */
 const older = 2;

@@ -5,10 +5,10 @@ import {
   rateLimiter,
   topic,
   withCron,
-} from "../../../packages/extensions/coordination/src/index.js";
-import { Handlers } from "../../../packages/extensions/store/src/execution/executor/handlers.js";
-import { defineStore } from "../../../packages/extensions/store/src/index.js";
-import { getAccess } from "../../../packages/extensions/store/src/remote/rpc/authorize-calls.js";
+} from "../../../packages/extensions/coordination/src/index.ts";
+import { Handlers } from "../../../packages/extensions/store/src/execution/executor/handlers.ts";
+import { defineStore } from "../../../packages/extensions/store/src/index.ts";
+import { getAccess } from "../../../packages/extensions/store/src/remote/rpc/authorize-calls.ts";
 
 /** Add a new command only after deciding who may call it. `audited` needs `read-write`. */
 const expected = {

@@ -3,8 +3,8 @@ import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node
 import { join } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { describe, expect, it } from "vitest";
-import { findProgram } from "../../shared/find-program.js";
-import { repositoryRoot } from "../../shared/root.js";
+import { findProgram } from "../../shared/find-program.ts";
+import { repositoryRoot } from "../../shared/root.ts";
 
 /** Runs a copy of the script with basic shell tools, no apt-get, and a fake micromamba. */
 function install(micromamba: string): { status: number | null; stdout: string; linked: string[] } {

@@ -1,7 +1,7 @@
 import { selectShard } from "@octopii/test-helpers/select-shard";
 import { expect, it } from "vitest";
-import { readText } from "../../shared/files.js";
-import { tiers } from "../parts.js";
+import { readText } from "../../shared/files.ts";
+import { tiers } from "../parts.ts";
 
 const parts = tiers.long?.("counts") ?? [];
 

@@ -3,12 +3,12 @@ import { cpSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { beforeEach, describe, expect, it } from "vitest";
-import { listFiles, readText } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { run } from "../../shared/run.js";
-import { readJson } from "../../shared/workspace.js";
-import { createVitestCommand, tiers } from "../parts.js";
-import { type Counts, runPart } from "../run-part.js";
+import { listFiles, readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { run } from "../../shared/run.ts";
+import { readJson } from "../../shared/workspace.ts";
+import { createVitestCommand, tiers } from "../parts.ts";
+import { type Counts, runPart } from "../run-part.ts";
 
 let directory = "";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import type { StatePersistence } from "../../../packages/core/src/index.js";
+import type { StatePersistence } from "../../../packages/core/src/index.ts";
 import type {
   Engine,
   EngineReader,
-} from "../../../packages/extensions/store/src/data/engine/engine.js";
+} from "../../../packages/extensions/store/src/data/engine/engine.ts";
 
 /** The engine that {@link engineSuite} tests. */
 interface EngineSuiteOptions {

@@ -1,4 +1,4 @@
-import type { World } from "../../../packages/testkit/testing/src/index.js";
+import type { World } from "../../../packages/testkit/testing/src/index.ts";
 
 /** Returns a function that advances a process's clock, and pauses it until the world catches up. */
 export function makeBlockable(world: World, name: string): (ms: number) => void {

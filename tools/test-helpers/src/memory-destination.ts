@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import type { BackupDestination } from "../../../packages/extensions/backup/src/index.js";
+import type { BackupDestination } from "../../../packages/extensions/backup/src/index.ts";
 
 /** An object store in memory that all simulated nodes share. The head is the object `head`. */
 export class MemoryDestination implements BackupDestination {

@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { text as readStream } from "node:stream/consumers";
 import { expect, onTestFailed, onTestFinished } from "vitest";
-import { readText } from "../../shared/files.js";
-import { repositoryRoot } from "../../shared/root.js";
-import { createTestDirectory } from "./temporary-directory.js";
+import { readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
+import { createTestDirectory } from "./temporary-directory.ts";
 
 /**
  * Prepares a temporary working directory for the programs in `examples/NAME/src`. When the test

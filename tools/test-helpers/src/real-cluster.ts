@@ -11,9 +11,9 @@ import {
   createAuthority,
   issueClientCertificate,
   issueNodeCertificate,
-} from "../../../packages/certificates/src/index.js";
-import type { TlsCredentials } from "../../../packages/interfaces/src/index.js";
-import { reservePorts } from "./reserve-ports.js";
+} from "../../../packages/certificates/src/index.ts";
+import type { TlsCredentials } from "../../../packages/interfaces/src/index.ts";
+import { reservePorts } from "./reserve-ports.ts";
 
 const tsx = pathToFileURL(createRequire(import.meta.url).resolve("tsx")).href;
 

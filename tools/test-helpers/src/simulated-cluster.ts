@@ -10,18 +10,18 @@ import {
   type NodeEvent,
   type NodeOptions,
   type StateMachine,
-} from "../../../packages/core/src/index.js";
-import type { EmbeddedNodeDependencies } from "../../../packages/core/src/internal.js";
-import type { Logger, PeerIdentity } from "../../../packages/interfaces/src/index.js";
-import { noopLogger } from "../../../packages/internal/common/src/index.js";
+} from "../../../packages/core/src/index.ts";
+import type { EmbeddedNodeDependencies } from "../../../packages/core/src/internal.ts";
+import type { Logger, PeerIdentity } from "../../../packages/interfaces/src/index.ts";
+import { noopLogger } from "../../../packages/internal/common/src/index.ts";
 import {
   createSimulation,
   type DiskImage,
   type SimulatedProcess,
   type SimulationOptions,
   type World,
-} from "../../../packages/testkit/testing/src/index.js";
-import { prepareWalrus } from "../../../packages/walrus/src/index.js";
+} from "../../../packages/testkit/testing/src/index.ts";
+import { prepareWalrus } from "../../../packages/walrus/src/index.ts";
 
 // The WAL compiles WebAssembly on first use, and a simulation cannot wait for real work.
 await prepareWalrus();

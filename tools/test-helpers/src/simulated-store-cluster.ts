@@ -1,6 +1,6 @@
 /** The cluster of simulated-cluster.ts, with store nodes. */
 
-import type { Node } from "../../../packages/core/src/index.js";
+import type { Node } from "../../../packages/core/src/index.ts";
 import {
   createStoreNode,
   restoreNode,
@@ -8,8 +8,8 @@ import {
   type StoreNode,
   type StoreNodeDependencies,
   type StoreNodeOptions,
-} from "../../../packages/extensions/store/src/index.js";
-import { type ClusterSettings, SimulatedCluster } from "./simulated-cluster.js";
+} from "../../../packages/extensions/store/src/index.ts";
+import { type ClusterSettings, SimulatedCluster } from "./simulated-cluster.ts";
 
 interface StoreKind<D extends StoreDefinition> {
   /** Any definition, because a node may restart with that of another release. */

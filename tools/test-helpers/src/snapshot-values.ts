@@ -12,8 +12,8 @@ import {
   type PrepareSource,
   readableSources,
   readWithPipeline,
-} from "./node-values.js";
-import { createTestDirectory } from "./temporary-directory.js";
+} from "./node-values.ts";
+import { createTestDirectory } from "./temporary-directory.ts";
 
 const createSourceOf = (getChunk: () => unknown): PrepareSource => {
   return () => () => Readable.from([Buffer.from("row"), getChunk()]);

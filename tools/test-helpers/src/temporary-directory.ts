@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, onTestFinished } from "vitest";
-import { writeFiles } from "../../shared/files.js";
+import { writeFiles } from "../../shared/files.ts";
 
 /** A directory may hold an installed project or a container's files. */
 const removalTimeoutMs = 600_000;

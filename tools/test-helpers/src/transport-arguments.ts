@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Transport } from "../../../packages/interfaces/src/index.js";
+import type { Transport } from "../../../packages/interfaces/src/index.ts";
 
 /** Creates a transport with valid options and the given dependencies, which may be invalid. */
 type CreateTransport = (dependencies: never) => Transport | Promise<Transport>;

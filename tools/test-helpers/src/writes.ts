@@ -1,7 +1,7 @@
 import { expect } from "vitest";
-import { type KeyValueStore, keyValueClient } from "../../../packages/core/src/index.js";
-import { bytes, text } from "../../../packages/core/test/support/nodes.js";
-import type { TestCluster } from "./simulated-cluster.js";
+import { type KeyValueStore, keyValueClient } from "../../../packages/core/src/index.ts";
+import { bytes, text } from "../../../packages/core/test/support/nodes.ts";
+import type { TestCluster } from "./simulated-cluster.ts";
 
 /** The timeout of one write attempt, including elections, in simulated time. */
 const attemptTimeoutMs = 2_000;

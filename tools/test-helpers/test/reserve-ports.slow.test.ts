@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { reservePorts } from "../src/reserve-ports.js";
+import { reservePorts } from "../src/reserve-ports.ts";
 
 it("gives no port to two callers, in this process or another", async () => {
   const own = (await Promise.all([reservePorts(3), reservePorts(3)])).flat();

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
-import { parseCodeBlocks } from "../../docs/code-blocks.js";
-import { checkWine, Wine } from "../wine.js";
+import { parseCodeBlocks } from "../../docs/code-blocks.ts";
+import { checkWine, Wine } from "../wine.ts";
 
 vi.setConfig({ testTimeout: 1_000_000, hookTimeout: 1_000_000 });
 

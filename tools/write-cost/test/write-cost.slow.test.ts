@@ -3,11 +3,11 @@ import { on, once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished } from "vitest";
-import * as core from "../../../packages/core/src/index.js";
-import { connect } from "../../../packages/extensions/store/src/index.js";
-import { defineCountedMachine } from "../counted-machine.js";
-import type { CountedStore, Report } from "../counted-node.js";
-import { type Counts, payloadBytes, type Sample, takeAllocatedBytes } from "../counters.js";
+import * as core from "../../../packages/core/src/index.ts";
+import { connect } from "../../../packages/extensions/store/src/index.ts";
+import { defineCountedMachine } from "../counted-machine.ts";
+import type { CountedStore, Report } from "../counted-node.ts";
+import { type Counts, payloadBytes, type Sample, takeAllocatedBytes } from "../counters.ts";
 
 type Limit = Counts & { calls: number };
 

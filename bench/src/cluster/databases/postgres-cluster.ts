@@ -2,8 +2,8 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, chownSync } from "node:fs";
 import { dirname, join } from "node:path";
 import pg from "pg";
-import { findFreePort, Member, stopAll } from "../cluster.js";
-import { findPostgresProgram, waitUntilReady } from "./programs.js";
+import { findFreePort, Member, stopAll } from "../cluster.ts";
+import { findPostgresProgram, waitUntilReady } from "./programs.ts";
 
 const unprivilegedId = 65_534;
 // PostgreSQL refuses to run as root.

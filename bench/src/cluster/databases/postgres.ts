@@ -1,6 +1,6 @@
 /** The process that puts load on PostgreSQL. Its argument is a directory for the servers. */
-import { serveRounds } from "../load.js";
-import { startPostgres } from "./postgres-cluster.js";
+import { serveRounds } from "../load.ts";
+import { startPostgres } from "./postgres-cluster.ts";
 
 const { pool, close } = await startPostgres(process.argv[2] ?? "");
 await pool.query("CREATE TABLE accounts (key text PRIMARY KEY, balance bigint)");

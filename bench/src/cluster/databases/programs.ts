@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { waitFor } from "../../load/timing.js";
-import type { Member } from "../cluster.js";
+import { waitFor } from "../../load/timing.ts";
+import type { Member } from "../cluster.ts";
 
 /** Debian keeps PostgreSQL's server programs off the PATH. */
 export function findPostgresProgram(name = "postgres"): string {

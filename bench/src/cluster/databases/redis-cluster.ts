@@ -1,8 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { findFreePort, Member, stopAll } from "../cluster.js";
-import { waitUntilReady } from "./programs.js";
+import { findFreePort, Member, stopAll } from "../cluster.ts";
+import { waitUntilReady } from "./programs.ts";
 
 /** Starts a primary and two replicas. A write is durable when two of them have fsynced it. */
 export async function startRedis(parent: string) {

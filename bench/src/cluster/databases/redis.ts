@@ -2,8 +2,8 @@
  * The process that starts Redis with two replicas in the directory that is its argument, and puts
  * load on it. A call returns when the primary and one replica have fsynced it.
  */
-import { serveRounds } from "../load.js";
-import { startRedis } from "./redis-cluster.js";
+import { serveRounds } from "../load.ts";
+import { startRedis } from "./redis-cluster.ts";
 
 const { redis, waitUntilDurable, close } = await startRedis(process.argv[2] ?? "");
 const transfer = (await redis.script(

@@ -1,7 +1,7 @@
 /** The process that puts load on a typed machine. Its argument is the options of `connect()`. */
 import { connect } from "@octopii/core";
-import { serveRounds } from "../load.js";
-import { itemsMachine } from "./items.js";
+import { serveRounds } from "../load.ts";
+import { itemsMachine } from "./items.ts";
 
 const items = itemsMachine.client(await connect(JSON.parse(process.argv[2] ?? "")));
 let puts = 0;

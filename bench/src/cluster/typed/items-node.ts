@@ -1,6 +1,6 @@
 /** A node of {@link itemsMachine}. Its argument is its options. */
 import { createNode } from "@octopii/core";
-import { itemsMachine } from "./items.js";
+import { itemsMachine } from "./items.ts";
 
 const options = JSON.parse(process.argv[2] ?? "");
 await createNode(options, { stateMachine: itemsMachine.create() }).start();

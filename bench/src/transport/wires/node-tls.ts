@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { connect, createServer as createTlsServer, type TLSSocket } from "node:tls";
-import type { Identities } from "../credentials.js";
-import { messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
+import type { Identities } from "../credentials.ts";
+import { messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.ts";
 
 type Mode = "bulk" | "echo";
 

@@ -1,8 +1,8 @@
 import type { Stream } from "@octopii/interfaces";
 import { createQuicTransport, type QuicTransportOptions } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
-import type { Identities } from "../credentials.js";
-import { messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
+import type { Identities } from "../credentials.ts";
+import { messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.ts";
 
 function echo(stream: Stream): void {
   stream.onReadable = () => {

@@ -17,9 +17,9 @@ import {
   type CertificateDependencies,
   createAuthority,
   issueNodeCertificate,
-} from "../authority.js";
-import { readCertificate } from "../certificate-info.js";
-import { unreadableError } from "../errors.js";
+} from "../authority.ts";
+import { readCertificate } from "../certificate-info.ts";
+import { unreadableError } from "../errors.ts";
 
 /**
  * Returns credentials for development, and creates them on first use and after they expire. All

@@ -1,5 +1,5 @@
 import type { FileSystem, Random, Scheduler, Transport } from "@octopii/interfaces";
-import type { LiveSource } from "../protocol/open-live-query.js";
+import type { LiveSource } from "../protocol/open-live-query.ts";
 
 /** A client's options and dependencies with their defaults, which all of its parts share. */
 export interface ClientContext extends LiveSource {

@@ -1,12 +1,12 @@
 import { linkSignals } from "@octopii/common";
 import type { Channel } from "@octopii/rpc/channel";
-import { createFiles, type FileBackend } from "../protocol/create-files.js";
-import { fileCallMethod, type OpenRequest, openFileMethod } from "../protocol/file-methods.js";
-import { maxCallTimeoutMs } from "../protocol/retry.js";
-import { createOpenTimeoutError } from "../types/errors.js";
-import type { Files } from "../types/files.js";
-import type { ClientContext } from "./client-context.js";
-import { ClientPutter } from "./client-putter.js";
+import { createFiles, type FileBackend } from "../protocol/create-files.ts";
+import { fileCallMethod, type OpenRequest, openFileMethod } from "../protocol/file-methods.ts";
+import { maxCallTimeoutMs } from "../protocol/retry.ts";
+import { createOpenTimeoutError } from "../types/errors.ts";
+import type { Files } from "../types/files.ts";
+import type { ClientContext } from "./client-context.ts";
+import { ClientPutter } from "./client-putter.ts";
 
 /**
  * Sends each call to one node, which runs it. The channel repeats a delete only if it is known to

@@ -28,11 +28,11 @@ import type {
   TransferResult,
 } from "@octopii/shipping-lane";
 import { anchorPath } from "@octopii/system";
-import { copyMetadata } from "../network/copy-metadata.js";
-import { loadLane } from "../network/load-lane.js";
-import type { CoreError } from "../types/errors.js";
-import type { ClientContext } from "./client-context.js";
-import { LaneConnections } from "./lane-connections.js";
+import { copyMetadata } from "../network/copy-metadata.ts";
+import { loadLane } from "../network/load-lane.ts";
+import type { CoreError } from "../types/errors.ts";
+import type { ClientContext } from "./client-context.ts";
+import { LaneConnections } from "./lane-connections.ts";
 
 /** The option that a client adds to those of the shipping lane. */
 interface ClientTransferOptions {

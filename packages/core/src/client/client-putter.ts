@@ -1,17 +1,17 @@
 import { getBackoffMs, linkSignals, toAbortError } from "@octopii/common";
 import { isRpcError } from "@octopii/rpc";
 import type { Channel } from "@octopii/rpc/channel";
-import { packVersion } from "../protocol/envelope.js";
-import { getOutcome, isRetryable } from "../protocol/error-mapping.js";
-import { type PutRequest, putFileMethod, splitBytes } from "../protocol/file-methods.js";
-import { uploadName } from "../protocol/file-ref.js";
-import { versionMethod } from "../protocol/methods.js";
-import type { PutSource } from "../protocol/put-source.js";
-import { deadlineError, maxCallTimeoutMs, withOutcome } from "../protocol/retry.js";
-import { watchProgress } from "../protocol/watch-progress.js";
-import { CoreError, isCoreError } from "../types/errors.js";
-import type { FileInfo, PutOptions } from "../types/files.js";
-import type { ClientContext } from "./client-context.js";
+import { packVersion } from "../protocol/envelope.ts";
+import { getOutcome, isRetryable } from "../protocol/error-mapping.ts";
+import { type PutRequest, putFileMethod, splitBytes } from "../protocol/file-methods.ts";
+import { uploadName } from "../protocol/file-ref.ts";
+import { versionMethod } from "../protocol/methods.ts";
+import type { PutSource } from "../protocol/put-source.ts";
+import { deadlineError, maxCallTimeoutMs, withOutcome } from "../protocol/retry.ts";
+import { watchProgress } from "../protocol/watch-progress.ts";
+import { CoreError, isCoreError } from "../types/errors.ts";
+import type { FileInfo, PutOptions } from "../types/files.ts";
+import type { ClientContext } from "./client-context.ts";
 
 /** Each node gives a put a new timeout, so nodes that keep failing could prolong it forever. */
 const maxAcceptedAttempts = 4;

@@ -18,11 +18,11 @@ import {
   rule,
 } from "@octopii/common";
 import type { DuplexTransport, TlsCredentials, Transport } from "@octopii/interfaces";
-import { createTransport } from "../network/transport/create-transport.js";
-import type { TransportName } from "../types/node-options.js";
-import { type Client, type ClientDependencies, createClient } from "./client.js";
-import type { ClientOptions } from "./client-options.js";
-import { clientOptionRules } from "./option-rules.js";
+import { createTransport } from "../network/transport/create-transport.ts";
+import type { TransportName } from "../types/node-options.ts";
+import { type Client, type ClientDependencies, createClient } from "./client.ts";
+import type { ClientOptions } from "./client-options.ts";
+import { clientOptionRules } from "./option-rules.ts";
 
 /** Options of {@link connect}. One of `certificates`, `dev` and `credentials` is required. */
 export interface ConnectOptions extends ClientOptions {

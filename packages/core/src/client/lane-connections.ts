@@ -8,12 +8,12 @@ import {
 } from "@octopii/common";
 import type { Connection, NodeId, Timer } from "@octopii/interfaces";
 import type { Channel } from "@octopii/rpc/channel";
-import { tooManyClientsCode } from "../network/transport/close-codes.js";
-import { statusMethod } from "../protocol/methods.js";
-import { maxCallTimeoutMs } from "../protocol/retry.js";
-import { CoreError, isCoreError } from "../types/errors.js";
-import type { NodeStatus } from "../types/status.js";
-import type { ClientContext } from "./client-context.js";
+import { tooManyClientsCode } from "../network/transport/close-codes.ts";
+import { statusMethod } from "../protocol/methods.ts";
+import { maxCallTimeoutMs } from "../protocol/retry.ts";
+import { CoreError, isCoreError } from "../types/errors.ts";
+import type { NodeStatus } from "../types/status.ts";
+import type { ClientContext } from "./client-context.ts";
 
 /** How long an unused connection stays open, so that a series of transfers needs one handshake. */
 const idleMs = 1_000;

@@ -1,7 +1,7 @@
 import type { Clock } from "@octopii/interfaces";
 import type { Channel } from "@octopii/rpc/channel";
-import { type LeaderView, leaderMethod, maxLeaderPollMs } from "../protocol/methods.js";
-import { isCoreError } from "../types/errors.js";
+import { type LeaderView, leaderMethod, maxLeaderPollMs } from "../protocol/methods.ts";
+import { isCoreError } from "../types/errors.ts";
 
 /** How often the channel reports a slow call. */
 const tickMs = 100;

@@ -1,6 +1,6 @@
 import { anything, between, integer, type Rules } from "@octopii/common";
-import { maxCallTimeoutMs } from "../protocol/retry.js";
-import type { ClientOptions } from "./client-options.js";
+import { maxCallTimeoutMs } from "../protocol/retry.ts";
+import type { ClientOptions } from "./client-options.ts";
 
 /** The rules for the options that `createClient` and `connect` share. */
 export const clientOptionRules: Rules<ClientOptions> = {

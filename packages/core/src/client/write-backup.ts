@@ -16,8 +16,8 @@ import {
 } from "@octopii/common";
 import type { FileSystem, Random } from "@octopii/interfaces";
 import { maxUnsyncedBytes } from "@octopii/raft-server/internal";
-import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
-import { CoreError, isCoreError } from "../types/errors.js";
+import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.ts";
+import { CoreError, isCoreError } from "../types/errors.ts";
 
 /** A backup's description, followed by its bytes. */
 export type BackupMessages = AsyncIterable<BackupInfo | Uint8Array>;

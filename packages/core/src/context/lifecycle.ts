@@ -1,7 +1,7 @@
 import type { PendingWork } from "@octopii/common";
-import type { RetryContext } from "../protocol/retry.js";
-import type { CallOptions } from "../types/call-options.js";
-import type { NodeContext } from "./node-context.js";
+import type { RetryContext } from "../protocol/retry.ts";
+import type { CallOptions } from "../types/call-options.ts";
+import type { NodeContext } from "./node-context.ts";
 
 /**
  * A node as its calls see it, which may be before its start or after `close()`.

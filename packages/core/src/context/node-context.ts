@@ -1,12 +1,12 @@
 import { createShippingLane, type ShippingLane } from "@octopii/shipping-lane";
-import { NodeEventEmitter } from "../monitoring/node-event-emitter.js";
-import { Recorders } from "../monitoring/recorders.js";
-import { shareLoadedLane } from "../network/load-lane.js";
-import type { ResolvedDependencies } from "../options/dependencies.js";
-import { Permissions } from "../permissions/permissions.js";
-import { RetryTimers } from "../protocol/retry-timers.js";
-import type { BaseDependencies } from "../types/base-dependencies.js";
-import type { NodeConfig } from "../types/node-options.js";
+import { NodeEventEmitter } from "../monitoring/node-event-emitter.ts";
+import { Recorders } from "../monitoring/recorders.ts";
+import { shareLoadedLane } from "../network/load-lane.ts";
+import type { ResolvedDependencies } from "../options/dependencies.ts";
+import { Permissions } from "../permissions/permissions.ts";
+import { RetryTimers } from "../protocol/retry-timers.ts";
+import type { BaseDependencies } from "../types/base-dependencies.ts";
+import type { NodeConfig } from "../types/node-options.ts";
 
 /** The state that a node has from its creation, before it is started. */
 export interface NodeContext extends BaseDependencies {

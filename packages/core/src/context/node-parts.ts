@@ -1,12 +1,12 @@
 import type { Transport } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import type { Rpc } from "@octopii/rpc";
-import type { ConnectedPeers } from "../network/lane-routes.js";
-import type { ManagedTransport } from "../network/transport/managed-transport.js";
-import type { MemberCalls } from "../protocol/member-calls.js";
-import type { RaftGroup } from "../replication/raft-group.js";
-import type { BackupReport } from "../types/backup.js";
-import type { NodeContext } from "./node-context.js";
+import type { ConnectedPeers } from "../network/lane-routes.ts";
+import type { ManagedTransport } from "../network/transport/managed-transport.ts";
+import type { MemberCalls } from "../protocol/member-calls.ts";
+import type { RaftGroup } from "../replication/raft-group.ts";
+import type { BackupReport } from "../types/backup.ts";
+import type { NodeContext } from "./node-context.ts";
 
 /** What a node opens before it starts its features. Every feature is built on these. */
 export interface NodeParts extends NodeContext, Omit<RaftMember, "replica" | "peers" | "close"> {

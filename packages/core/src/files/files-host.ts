@@ -1,14 +1,14 @@
 import type { PendingWork, RateLimit } from "@octopii/common";
 import type { FileSystem, PeerIdentity, Random } from "@octopii/interfaces";
 import type { RpcRouter } from "@octopii/rpc";
-import type { MemberCalls } from "../protocol/member-calls.js";
-import type { AttemptLimits, RetryContext } from "../protocol/retry.js";
-import type { RaftGroup } from "../replication/raft-group.js";
-import type { BaseDependencies } from "../types/base-dependencies.js";
-import type { CallOptions } from "../types/call-options.js";
-import type { NodeConfig } from "../types/node-options.js";
-import type { NodeOperation } from "../types/operation.js";
-import type { RunningTransfers } from "./running-transfers.js";
+import type { MemberCalls } from "../protocol/member-calls.ts";
+import type { AttemptLimits, RetryContext } from "../protocol/retry.ts";
+import type { RaftGroup } from "../replication/raft-group.ts";
+import type { BaseDependencies } from "../types/base-dependencies.ts";
+import type { CallOptions } from "../types/call-options.ts";
+import type { NodeConfig } from "../types/node-options.ts";
+import type { NodeOperation } from "../types/operation.ts";
+import type { RunningTransfers } from "./running-transfers.ts";
 
 type Setting =
   | "id"

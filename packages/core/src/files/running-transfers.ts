@@ -1,6 +1,6 @@
 import { linkSignals, sleep } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import { closedNodeError } from "../types/errors.js";
+import { closedNodeError } from "../types/errors.ts";
 
 /** A read whose caller has taken nothing for this long is paused, and does not delay `close()`. */
 const pausedMs = 1_000;

@@ -1,10 +1,10 @@
 import { findPemCertificates } from "@octopii/common";
 import type { RaftMember } from "@octopii/raft-server/internal";
-import type { Settings } from "../options/settings.js";
-import type { Alarms } from "../replication/alarms.js";
-import type { Alarm } from "../types/events.js";
-import type { Feature } from "../types/feature.js";
-import { MemoryMonitor } from "./memory-monitor.js";
+import type { Settings } from "../options/settings.ts";
+import type { Alarms } from "../replication/alarms.ts";
+import type { Alarm } from "../types/events.ts";
+import type { Feature } from "../types/feature.ts";
+import { MemoryMonitor } from "./memory-monitor.ts";
 
 const overloadRounds = 3;
 

@@ -1,5 +1,5 @@
-import type { MemoryUsage } from "../options/dependencies.js";
-import type { Alarms } from "../replication/alarms.js";
+import type { MemoryUsage } from "../options/dependencies.ts";
+import type { Alarms } from "../replication/alarms.ts";
 
 /** Leaves room for a snapshot or a restore. V8 fails somewhat before its limit. */
 const maxUsedShare = 0.75;

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { Logger, NodeId, Scheduler } from "@octopii/interfaces";
 import type { Index, Role, Term } from "@octopii/raft";
-import type { Alarm, NodeEvent, ReplicaHalted } from "../types/events.js";
+import type { Alarm, NodeEvent, ReplicaHalted } from "../types/events.ts";
 
 /** The events of {@link Node.events}. Each has at most one argument. */
 export interface NodeEventMap {

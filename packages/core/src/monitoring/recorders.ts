@@ -5,8 +5,8 @@ import {
   type SnapshotStorage,
   type SnapshotWriter,
 } from "@octopii/raft";
-import type { NodeEvent } from "../types/events.js";
-import type { CommitLatency } from "../types/status.js";
+import type { NodeEvent } from "../types/events.ts";
+import type { CommitLatency } from "../types/status.ts";
 
 /** The instruments that one call of `Node.instrument` created. */
 export interface Recorder {

@@ -2,8 +2,8 @@ import { toAbortError } from "@octopii/common";
 import type { Clock, Connection, NodeId } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import { isLaneError, type LaneError } from "@octopii/shipping-lane";
-import type { CallOptions } from "../types/call-options.js";
-import { CoreError, isCoreError } from "../types/errors.js";
+import type { CallOptions } from "../types/call-options.ts";
+import { CoreError, isCoreError } from "../types/errors.ts";
 
 /** Looks up the current connections to a member. */
 export type ConnectedPeers = Pick<RaftMember["peers"], "connectionTo" | "bulkTo">;

@@ -1,9 +1,9 @@
 import { type RateLimit, ratesKey } from "@octopii/common";
-import type { Lifecycle } from "../context/lifecycle.js";
-import type { NodeParts } from "../context/node-parts.js";
-import type { FileCallsHost, FilesHost } from "../files/files-host.js";
-import type { RunningTransfers } from "../files/running-transfers.js";
-import type { Proposer } from "../rpc/proposer.js";
+import type { Lifecycle } from "../context/lifecycle.ts";
+import type { NodeParts } from "../context/node-parts.ts";
+import type { FileCallsHost, FilesHost } from "../files/files-host.ts";
+import type { RunningTransfers } from "../files/running-transfers.ts";
+import type { Proposer } from "../rpc/proposer.ts";
 
 export function createFilesHost(node: NodeParts, clusterTime: FilesHost["clusterTime"]): FilesHost {
   const { config, clock, scheduler, logger, group, memberCalls } = node;

@@ -3,13 +3,13 @@ import {
   type EmbeddedNodeDependencies,
   type NodeDependencies,
   validateDependencies,
-} from "../options/dependencies.js";
-import { resolveNodeOptions } from "../options/resolve-options.js";
-import { configurationError } from "../types/errors.js";
-import type { NodeOptions } from "../types/node-options.js";
-import { EmbeddedClusterNode } from "./embedded-cluster-node.js";
-import type { EmbeddedNode, Node } from "./node.js";
-import { NodeLifecycle } from "./node-lifecycle.js";
+} from "../options/dependencies.ts";
+import { resolveNodeOptions } from "../options/resolve-options.ts";
+import { configurationError } from "../types/errors.ts";
+import type { NodeOptions } from "../types/node-options.ts";
+import { EmbeddedClusterNode } from "./embedded-cluster-node.ts";
+import type { EmbeddedNode, Node } from "./node.ts";
+import { NodeLifecycle } from "./node-lifecycle.ts";
 
 /**
  * Creates a node. It performs no I/O until {@link Node.start} is called.

@@ -1,6 +1,6 @@
 import type { PendingWork } from "@octopii/common";
-import { Handover } from "../cluster/leadership/handover.js";
-import type { RunningNode } from "./open-node.js";
+import { Handover } from "../cluster/leadership/handover.ts";
+import type { RunningNode } from "./open-node.ts";
 
 /**
  * Runs the steps of `close()` that need a running Raft group: the application's `beforeClose`, the

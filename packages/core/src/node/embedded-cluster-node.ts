@@ -1,12 +1,12 @@
-import { encodePlain } from "../protocol/envelope.js";
-import { authorizeCommand } from "../rpc/authorize-command.js";
-import { canReadNow } from "../rpc/query-runner.js";
-import type { Consistency } from "../types/call-options.js";
-import type { CommandCall } from "../types/command-call.js";
-import { findCommandError } from "../types/errors.js";
-import { ClusterNode } from "./cluster-node.js";
-import type { EmbeddedNode } from "./node.js";
-import type { NodeLifecycle } from "./node-lifecycle.js";
+import { encodePlain } from "../protocol/envelope.ts";
+import { authorizeCommand } from "../rpc/authorize-command.ts";
+import { canReadNow } from "../rpc/query-runner.ts";
+import type { Consistency } from "../types/call-options.ts";
+import type { CommandCall } from "../types/command-call.ts";
+import { findCommandError } from "../types/errors.ts";
+import { ClusterNode } from "./cluster-node.ts";
+import type { EmbeddedNode } from "./node.ts";
+import type { NodeLifecycle } from "./node-lifecycle.ts";
 
 /** Adds the members that only a layer such as `@octopii/store` uses. */
 export class EmbeddedClusterNode extends ClusterNode implements EmbeddedNode {

@@ -2,14 +2,14 @@ import type { Release } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
-import type { StateChecker } from "../cluster/consistency/state-checker.js";
-import type { BusyLeaderTransfer } from "../cluster/leadership/busy-leader-transfer.js";
-import type { ReleaseLeader } from "../cluster/leadership/release-leader.js";
-import type { Timekeeper, TimeReport } from "../cluster/time/timekeeper.js";
-import type { NodeParts } from "../context/node-parts.js";
-import type { HashReport } from "../replication/divergence/divergence-detector.js";
-import type { BackupReport } from "../types/backup.js";
-import type { Feature } from "../types/feature.js";
+import type { StateChecker } from "../cluster/consistency/state-checker.ts";
+import type { BusyLeaderTransfer } from "../cluster/leadership/busy-leader-transfer.ts";
+import type { ReleaseLeader } from "../cluster/leadership/release-leader.ts";
+import type { Timekeeper, TimeReport } from "../cluster/time/timekeeper.ts";
+import type { NodeParts } from "../context/node-parts.ts";
+import type { HashReport } from "../replication/divergence/divergence-detector.ts";
+import type { BackupReport } from "../types/backup.ts";
+import type { Feature } from "../types/feature.ts";
 
 /** The message that each member sends to the others once per round. */
 export interface MemberReport {

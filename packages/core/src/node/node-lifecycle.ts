@@ -1,21 +1,21 @@
 import { PendingWork, settlesWithin } from "@octopii/common";
-import type { Lifecycle } from "../context/lifecycle.js";
-import { createNodeContext, type NodeContext } from "../context/node-context.js";
-import { RunningTransfers } from "../files/running-transfers.js";
-import { type EmbeddedNodeDependencies, resolveDependencies } from "../options/dependencies.js";
-import { RetryContext } from "../protocol/retry.js";
-import { LeaderPolls } from "../rpc/leader-polls.js";
-import { expectRecovered } from "../rpc/query-runner.js";
-import { ServiceRegistry } from "../rpc/service-registry.js";
-import { prepareBackup } from "../storage/backup/backed-up-node.js";
-import type { CallOptions } from "../types/call-options.js";
-import { CoreError, closedNodeError } from "../types/errors.js";
-import type { NodeConfig } from "../types/node-options.js";
-import type { NodeStatus } from "../types/status.js";
-import { drainNode } from "./drain-node.js";
-import { LeaderTasks } from "./leader-tasks.js";
-import { getStatus } from "./node-status.js";
-import { openNode, type RunningNode } from "./open-node.js";
+import type { Lifecycle } from "../context/lifecycle.ts";
+import { createNodeContext, type NodeContext } from "../context/node-context.ts";
+import { RunningTransfers } from "../files/running-transfers.ts";
+import { type EmbeddedNodeDependencies, resolveDependencies } from "../options/dependencies.ts";
+import { RetryContext } from "../protocol/retry.ts";
+import { LeaderPolls } from "../rpc/leader-polls.ts";
+import { expectRecovered } from "../rpc/query-runner.ts";
+import { ServiceRegistry } from "../rpc/service-registry.ts";
+import { prepareBackup } from "../storage/backup/backed-up-node.ts";
+import type { CallOptions } from "../types/call-options.ts";
+import { CoreError, closedNodeError } from "../types/errors.ts";
+import type { NodeConfig } from "../types/node-options.ts";
+import type { NodeStatus } from "../types/status.ts";
+import { drainNode } from "./drain-node.ts";
+import { LeaderTasks } from "./leader-tasks.ts";
+import { getStatus } from "./node-status.ts";
+import { openNode, type RunningNode } from "./open-node.ts";
 
 /** How long `close()` waits for the running puts and reads of files. */
 const maxTransfersMs = 5_000;

@@ -1,8 +1,8 @@
 import { Slab } from "@octopii/common";
 import type { Method } from "@octopii/rpc";
-import { canApply, handoverMethod } from "../cluster/leadership/handover.js";
-import { adminMethod } from "../protocol/admin-request.js";
-import { collectUploadsMethod, purgeUploadsMethod } from "../protocol/file-methods.js";
+import { canApply, handoverMethod } from "../cluster/leadership/handover.ts";
+import { adminMethod } from "../protocol/admin-request.ts";
+import { collectUploadsMethod, purgeUploadsMethod } from "../protocol/file-methods.ts";
 import {
   barrierMethod,
   forwardMethod,
@@ -15,20 +15,20 @@ import {
   staleQueryMethod,
   statusMethod,
   versionMethod,
-} from "../protocol/methods.js";
-import { type BytesHandler, wrapBytesHandler, wrapHandler } from "../protocol/wrap-handler.js";
-import { serveSerialNumbers } from "../rpc/admin/revoke-certificate.js";
-import { runAdminRequest } from "../rpc/admin/run-admin-request.js";
-import { prependCommit } from "../rpc/forwarded-commit.js";
-import type { Proposer } from "../rpc/proposer.js";
-import { purgeUploads } from "../rpc/purge-uploads.js";
-import { runQuery } from "../rpc/query-runner.js";
-import { serveLive } from "../rpc/serve-live.js";
-import { purgeLogOnRequest } from "../storage/space/purge-log.js";
-import type { CallOptions } from "../types/call-options.js";
-import type { Node } from "./node.js";
-import type { NodeLifecycle } from "./node-lifecycle.js";
-import type { RunningNode } from "./open-node.js";
+} from "../protocol/methods.ts";
+import { type BytesHandler, wrapBytesHandler, wrapHandler } from "../protocol/wrap-handler.ts";
+import { serveSerialNumbers } from "../rpc/admin/revoke-certificate.ts";
+import { runAdminRequest } from "../rpc/admin/run-admin-request.ts";
+import { prependCommit } from "../rpc/forwarded-commit.ts";
+import type { Proposer } from "../rpc/proposer.ts";
+import { purgeUploads } from "../rpc/purge-uploads.ts";
+import { runQuery } from "../rpc/query-runner.ts";
+import { serveLive } from "../rpc/serve-live.ts";
+import { purgeLogOnRequest } from "../storage/space/purge-log.ts";
+import type { CallOptions } from "../types/call-options.ts";
+import type { Node } from "./node.ts";
+import type { NodeLifecycle } from "./node-lifecycle.ts";
+import type { RunningNode } from "./open-node.ts";
 
 /** Registers the handlers of the built-in calls, except those on files and backups. */
 export function serveCalls(

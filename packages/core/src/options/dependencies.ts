@@ -35,20 +35,20 @@ import {
   systemResolveHost,
   systemScheduler,
 } from "@octopii/system";
-import type { MessageTap, NetworkFaults } from "../network/network-faults.js";
-import type { BackupExtension } from "../types/backup-extension.js";
-import { configurationError } from "../types/errors.js";
-import type { Alarm, NodeEvent } from "../types/events.js";
-import type { Authorize } from "../types/operation.js";
-import type { Rollout } from "../types/rollout.js";
+import type { MessageTap, NetworkFaults } from "../network/network-faults.ts";
+import type { BackupExtension } from "../types/backup-extension.ts";
+import { configurationError } from "../types/errors.ts";
+import type { Alarm, NodeEvent } from "../types/events.ts";
+import type { Authorize } from "../types/operation.ts";
+import type { Rollout } from "../types/rollout.ts";
 import {
   type EmbeddedStateMachine,
   isStateMachineName,
   listBatchProblems,
   type StateMachine,
-} from "../types/state-machine.js";
-import type { Versions } from "../types/status.js";
-import { PollScheduler } from "./poll-scheduler.js";
+} from "../types/state-machine.ts";
+import type { Versions } from "../types/status.ts";
+import { PollScheduler } from "./poll-scheduler.ts";
 
 /** A time that an application derives from `clusterTime` and keeps in its state. */
 export interface ReplicatedTime {

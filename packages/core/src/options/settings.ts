@@ -1,5 +1,5 @@
-import type { NodeConfig } from "../types/node-options.js";
-import type { ResolvedDependencies } from "./dependencies.js";
+import type { NodeConfig } from "../types/node-options.ts";
+import type { ResolvedDependencies } from "./dependencies.ts";
 
 /** A node's options, and those of its injected dependencies that a module uses. */
 export interface Settings<Name extends keyof ResolvedDependencies> {

@@ -1,13 +1,13 @@
 import { checkDecision, isObject, oneOf, type Rule, rule } from "@octopii/common";
 import type { ClientRole, Connection, Logger, NodeId, PeerIdentity } from "@octopii/interfaces";
-import { revokedCode, revokedWhileOpenCode } from "../network/transport/close-codes.js";
-import { quicRefusals } from "../network/transport/quic-refusals.js";
-import type { Settings } from "../options/settings.js";
-import type { AdminRequest } from "../protocol/admin-request.js";
-import type { RaftGroup } from "../replication/raft-group.js";
-import type { RevokedCertificates } from "../replication/revoked-certificates.js";
-import { CoreError, startingNodeError } from "../types/errors.js";
-import type { NodeOperation } from "../types/operation.js";
+import { revokedCode, revokedWhileOpenCode } from "../network/transport/close-codes.ts";
+import { quicRefusals } from "../network/transport/quic-refusals.ts";
+import type { Settings } from "../options/settings.ts";
+import type { AdminRequest } from "../protocol/admin-request.ts";
+import type { RaftGroup } from "../replication/raft-group.ts";
+import type { RevokedCertificates } from "../replication/revoked-certificates.ts";
+import { CoreError, startingNodeError } from "../types/errors.ts";
+import type { NodeOperation } from "../types/operation.ts";
 
 /**
  * A node's role depends on the membership, and a `member` is a voter. A `foreign` peer belongs to

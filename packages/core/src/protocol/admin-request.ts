@@ -1,8 +1,8 @@
 import { formatValue, integer, objectOrEmpty } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, RpcError } from "@octopii/rpc";
-import { isAddress } from "../types/node-options.js";
-import { parseSerialNumber } from "./serial-number.js";
+import { isAddress } from "../types/node-options.ts";
+import { parseSerialNumber } from "./serial-number.ts";
 
 /** An admin operation in its wire format. */
 export type AdminRequest =

@@ -9,9 +9,9 @@ import {
   RpcError,
   type StreamMethod,
 } from "@octopii/rpc";
-import { barrierMethod } from "./methods.js";
-import { openOnFirstRead } from "./open-on-first-read.js";
-import { maxCallTimeoutMs } from "./retry.js";
+import { barrierMethod } from "./methods.ts";
+import { openOnFirstRead } from "./open-on-first-read.ts";
+import { maxCallTimeoutMs } from "./retry.ts";
 
 export type BulkConnection = NonNullable<ReturnType<RaftMember["peers"]["bulkTo"]>>;
 

@@ -1,5 +1,5 @@
 import { anything, aSignal, boolean, oneOf, type Rules } from "@octopii/common";
-import type { QueryOptions } from "../types/call-options.js";
+import type { QueryOptions } from "../types/call-options.ts";
 
 /** The options that every call accepts. */
 export const callRules: Rules<QueryOptions> = {

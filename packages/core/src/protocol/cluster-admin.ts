@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { DisplacedHistory } from "../types/backup.js";
-import type { CallOptions } from "../types/call-options.js";
-import type { AdminRequest } from "./admin-request.js";
+import type { DisplacedHistory } from "../types/backup.ts";
+import type { CallOptions } from "../types/call-options.ts";
+import type { AdminRequest } from "./admin-request.ts";
 
 /**
  * Membership and leadership operations. Any node or client accepts them and forwards them to the

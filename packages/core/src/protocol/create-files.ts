@@ -12,16 +12,16 @@ import {
   toAbortError,
 } from "@octopii/common";
 import type { Scheduler } from "@octopii/interfaces";
-import { CoreError } from "../types/errors.js";
-import type { FileInfo, Files, PutOptions } from "../types/files.js";
-import { callRules } from "./call-rules.js";
-import { isRetryable } from "./error-mapping.js";
-import { type FileRecord, maxNameBytes, toFileInfo } from "./file-entry.js";
-import type { FileCall, OpenRequest } from "./file-methods.js";
-import { isFileRef, uploadName } from "./file-ref.js";
-import type { PutSource } from "./put-source.js";
-import { checkCallOptions } from "./retry.js";
-import { withPutSource } from "./with-put-source.js";
+import { CoreError } from "../types/errors.ts";
+import type { FileInfo, Files, PutOptions } from "../types/files.ts";
+import { callRules } from "./call-rules.ts";
+import { isRetryable } from "./error-mapping.ts";
+import { type FileRecord, maxNameBytes, toFileInfo } from "./file-entry.ts";
+import type { FileCall, OpenRequest } from "./file-methods.ts";
+import { isFileRef, uploadName } from "./file-ref.ts";
+import type { PutSource } from "./put-source.ts";
+import { checkCallOptions } from "./retry.ts";
+import { withPutSource } from "./with-put-source.ts";
 
 /** Runs valid calls: on this node, or for a client on any node. */
 export interface FileBackend {

@@ -1,4 +1,4 @@
-import { CoreError, isCoreError } from "../types/errors.js";
+import { CoreError, isCoreError } from "../types/errors.ts";
 
 /**
  * Refuses an attempt whose place in its session's order is unsettled. The session sends it again

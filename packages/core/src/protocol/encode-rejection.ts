@@ -1,7 +1,7 @@
 import { encodeWithin } from "@octopii/common";
 import type { Codec } from "@octopii/rpc";
-import { defaultRejectionCode, isRejection, Rejection } from "../types/state-machine.js";
-import { createStoredCodec } from "./stored-codec.js";
+import { defaultRejectionCode, isRejection, Rejection } from "../types/state-machine.ts";
+import { createStoredCodec } from "./stored-codec.ts";
 
 /** A {@link Rejection} that shares no objects with the state machine. */
 export interface EncodedRejection {

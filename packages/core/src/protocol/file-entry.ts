@@ -1,6 +1,6 @@
 import { addLengthPrefix, objectOrEmpty, readU32 } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import type { FileInfo } from "../types/files.js";
+import type { FileInfo } from "../types/files.ts";
 
 export const maxNameBytes = 1_024;
 export const maxFileBytes: number = 64 * 1024 ** 3;

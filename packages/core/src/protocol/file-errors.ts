@@ -1,6 +1,6 @@
 // The errors that a node's files share with those of `testClient()`.
 import { quoteStart } from "@octopii/common";
-import { CoreError } from "../types/errors.js";
+import { CoreError } from "../types/errors.ts";
 
 export const createExistsError = (name: string): CoreError =>
   new CoreError(

@@ -17,10 +17,10 @@ import {
   type Method,
   type StreamMethod,
 } from "@octopii/rpc";
-import type { Consistency } from "../types/call-options.js";
-import type { FileInfo, PurgedUploads, PutProgress } from "../types/files.js";
-import { type FileContent, type FileRecord, isFileContent } from "./file-entry.js";
-import { defineCborMethod, defineNullaryMethod } from "./methods.js";
+import type { Consistency } from "../types/call-options.ts";
+import type { FileInfo, PurgedUploads, PutProgress } from "../types/files.ts";
+import { type FileContent, type FileRecord, isFileContent } from "./file-entry.ts";
+import { defineCborMethod, defineNullaryMethod } from "./methods.ts";
 
 /** A frame has this much room beyond `maxEntryBytes`. */
 const minMessageBytes = 64 * 1024;

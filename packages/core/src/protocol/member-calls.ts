@@ -9,8 +9,8 @@ import type {
   RpcClient,
   StreamMethod,
 } from "@octopii/rpc";
-import { CoreError } from "../types/errors.js";
-import { type BulkConnection, CallRoute } from "./call-route.js";
+import { CoreError } from "../types/errors.ts";
+import { type BulkConnection, CallRoute } from "./call-route.ts";
 
 interface Dependencies {
   readonly clock: Clock;

@@ -10,11 +10,11 @@ import {
   orAborted,
 } from "@octopii/common";
 import type { Clock, Logger } from "@octopii/interfaces";
-import type { LiveOptions } from "../types/call-options.js";
-import { isCoreError } from "../types/errors.js";
-import { getOutcome, isRetryable } from "./error-mapping.js";
-import { fingerprint, isUnansweredError } from "./query-metadata.js";
-import type { RetryTimers } from "./retry-timers.js";
+import type { LiveOptions } from "../types/call-options.ts";
+import { isCoreError } from "../types/errors.ts";
+import { getOutcome, isRetryable } from "./error-mapping.ts";
+import { fingerprint, isUnansweredError } from "./query-metadata.ts";
+import type { RetryTimers } from "./retry-timers.ts";
 
 const retryDelayMs = 50;
 

@@ -2,9 +2,9 @@ import { createHash, hash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { concatBytes, copyBytes, findBytesError, getStamp, orAborted } from "@octopii/common";
 import type { Scheduler } from "@octopii/interfaces";
-import { CoreError } from "../types/errors.js";
-import type { UploadOptions } from "../types/files.js";
-import { maxFileBytes } from "./file-entry.js";
+import { CoreError } from "../types/errors.ts";
+import type { UploadOptions } from "../types/files.ts";
+import { maxFileBytes } from "./file-entry.ts";
 
 /** A file up to this size stays in memory, and reaches the voters inside one message. */
 const maxInlineBytes = 48 * 1024;

@@ -1,6 +1,6 @@
 import { onAbort } from "@octopii/common";
 import type { Scheduler } from "@octopii/interfaces";
-import type { CoreError } from "../types/errors.js";
+import type { CoreError } from "../types/errors.ts";
 
 /**
  * The retry delays of one node or client. Closing it rejects them, because its timers may never

@@ -8,11 +8,11 @@ import {
   toAbortError,
 } from "@octopii/common";
 import type { Clock, Outcome } from "@octopii/interfaces";
-import type { CallOptions } from "../types/call-options.js";
-import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
-import { callRules } from "./call-rules.js";
-import { getErrorKind, getOutcome, isRetryable, toCallerError } from "./error-mapping.js";
-import type { RetryTimers } from "./retry-timers.js";
+import type { CallOptions } from "../types/call-options.ts";
+import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.ts";
+import { callRules } from "./call-rules.ts";
+import { getErrorKind, getOutcome, isRetryable, toCallerError } from "./error-mapping.ts";
+import type { RetryTimers } from "./retry-timers.ts";
 
 const rulesByKind = {
   call: callRules,

@@ -1,5 +1,5 @@
 import type { Scheduler } from "@octopii/interfaces";
-import { maxCallTimeoutMs } from "./retry.js";
+import { maxCallTimeoutMs } from "./retry.ts";
 
 const ticks = 10;
 /** Lets an error with the same timeout come first, because that one knows the cause. */

@@ -7,9 +7,9 @@ import {
   withSource,
 } from "@octopii/common";
 import type { Scheduler } from "@octopii/interfaces";
-import { CoreError } from "../types/errors.js";
-import type { FileSource, UploadOptions } from "../types/files.js";
-import { createSizeError, expectSizeWithin, PutSource } from "./put-source.js";
+import { CoreError } from "../types/errors.ts";
+import type { FileSource, UploadOptions } from "../types/files.ts";
+import { createSizeError, expectSizeWithin, PutSource } from "./put-source.ts";
 
 // Servers and form parsers have their own classes for these two, so `instanceof` would miss them.
 const isBlob = (value: unknown): value is Blob =>

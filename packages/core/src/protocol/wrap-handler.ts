@@ -1,10 +1,10 @@
 import { getLightSignal } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
 import type { RpcContext } from "@octopii/rpc";
-import type { CallOptions } from "../types/call-options.js";
-import { CoreError } from "../types/errors.js";
-import { responseOverheadBytes } from "../types/executor-hooks.js";
-import { toRpcError } from "./error-mapping.js";
+import type { CallOptions } from "../types/call-options.ts";
+import { CoreError } from "../types/errors.ts";
+import { responseOverheadBytes } from "../types/executor-hooks.ts";
+import { toRpcError } from "./error-mapping.ts";
 
 type Handler<Request, Response> = (
   request: Request,

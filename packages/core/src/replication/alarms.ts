@@ -1,5 +1,5 @@
 import type { Logger } from "@octopii/interfaces";
-import type { Alarm, AlarmChanged } from "../types/events.js";
+import type { Alarm, AlarmChanged } from "../types/events.ts";
 
 /** A node's active alarms, at most one of each type. Logs and reports every change. */
 export class Alarms {

@@ -1,7 +1,7 @@
 import { type ChunkReader, concatBytes, readU32, readU64, writeU32 } from "@octopii/common";
 import type { Entry, Index } from "@octopii/raft";
-import { encodeNumbers } from "../protocol/encode-numbers.js";
-import { backupOffEntry, type NonceEntry } from "../protocol/envelope.js";
+import { encodeNumbers } from "../protocol/encode-numbers.ts";
+import { backupOffEntry, type NonceEntry } from "../protocol/envelope.ts";
 
 interface TermNonce {
   readonly nonce: number;

@@ -10,7 +10,7 @@ import {
 } from "@octopii/common";
 import type { Logger, Scheduler } from "@octopii/interfaces";
 import type { Entry, Index, Term } from "@octopii/raft";
-import type { StatePersistence } from "../types/state-machine.js";
+import type { StatePersistence } from "../types/state-machine.ts";
 
 /** Applied commands are persisted after this delay, or once they reach `batchBytes`. */
 const delayMs = 100;

@@ -1,5 +1,5 @@
 import type { Outcome } from "@octopii/interfaces";
-import { CoreError } from "../types/errors.js";
+import { CoreError } from "../types/errors.ts";
 
 /** Receives the changes of a {@link Damage}, synchronously. */
 export interface DamageObserver {

@@ -16,9 +16,9 @@ import {
   type PutEntry,
   type StageEntry,
   toFileRecord,
-} from "../protocol/file-entry.js";
-import { refPrefix } from "../protocol/file-ref.js";
-import { type RecentPut, RecentPuts } from "./recent-puts.js";
+} from "../protocol/file-entry.ts";
+import { refPrefix } from "../protocol/file-ref.ts";
+import { type RecentPut, RecentPuts } from "./recent-puts.ts";
 
 /** A constant, because replicas with different limits would diverge. */
 export const maxFiles = 1_000_000;

@@ -1,6 +1,6 @@
 import type { SnapshotSource as RaftSnapshotSource } from "@octopii/raft";
 import { isSnapshotView, openChunks, restoreMachine } from "@octopii/raft/internal";
-import type { SnapshotSource, SnapshotView, StateMachine } from "../types/state-machine.js";
+import type { SnapshotSource, SnapshotView, StateMachine } from "../types/state-machine.ts";
 
 /**
  * Captures the state of a new state machine, so that it can be reset later.

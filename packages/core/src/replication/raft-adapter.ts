@@ -1,11 +1,11 @@
 import { andThen } from "@octopii/common";
 import type { Entry, StateMachine as RaftStateMachine, SnapshotSource } from "@octopii/raft";
-import { decodeEnvelope } from "../protocol/envelope.js";
-import type { Restorable } from "../types/state-machine.js";
-import type { ApplyResult } from "./apply-result.js";
-import { type ApplyWork, emptyResult } from "./command-applier.js";
-import { toRaftSnapshot } from "./machine-snapshots.js";
-import type { ReplicatedStateMachine } from "./replicated-state-machine.js";
+import { decodeEnvelope } from "../protocol/envelope.ts";
+import type { Restorable } from "../types/state-machine.ts";
+import type { ApplyResult } from "./apply-result.ts";
+import { type ApplyWork, emptyResult } from "./command-applier.ts";
+import { toRaftSnapshot } from "./machine-snapshots.ts";
+import type { ReplicatedStateMachine } from "./replicated-state-machine.ts";
 
 /** Returns what `@octopii/raft` drives. It applies the entries, and takes the snapshots. */
 export function adaptForRaft(replica: ReplicatedStateMachine): RaftStateMachine<ApplyResult> {

@@ -1,5 +1,5 @@
 import { isRaftError, type RaftNode, type ReadOptions } from "@octopii/raft";
-import { CoreError } from "../types/errors.js";
+import { CoreError } from "../types/errors.ts";
 
 /**
  * Confirms a read for a remote client. This node may be partitioned and the client can safely try

@@ -1,6 +1,6 @@
 import { addLengthPrefix, type ChunkReader, concatBytes, readU32 } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
-import { parseSerialNumber } from "../protocol/serial-number.js";
+import { parseSerialNumber } from "../protocol/serial-number.ts";
 
 /**
  * The serial numbers of the revoked certificates. This is replicated state, so a revocation

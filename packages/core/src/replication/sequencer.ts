@@ -1,18 +1,18 @@
 import { DeadlineQueue } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { RaftNode } from "@octopii/raft";
-import { createEarlyError } from "../protocol/early-error.js";
-import { decodeWithdrawal, type SessionCommand, type Withdrawal } from "../protocol/envelope.js";
-import { maxResults } from "../protocol/pending-commands.js";
-import type { AttemptLimits } from "../protocol/retry.js";
-import type { BaseDependencies } from "../types/base-dependencies.js";
-import type { CheckAccess } from "../types/executor-hooks.js";
-import { isRejection } from "../types/state-machine.js";
-import type { ApplyResult } from "./apply-result.js";
-import { rejectsProposals } from "./executor/batch.js";
-import { type Executor, proposeOptions } from "./executor/executor.js";
-import { QueuedCall, type QueuedCallOwner } from "./executor/queued-call.js";
-import type { SessionTable } from "./session-table.js";
+import { createEarlyError } from "../protocol/early-error.ts";
+import { decodeWithdrawal, type SessionCommand, type Withdrawal } from "../protocol/envelope.ts";
+import { maxResults } from "../protocol/pending-commands.ts";
+import type { AttemptLimits } from "../protocol/retry.ts";
+import type { BaseDependencies } from "../types/base-dependencies.ts";
+import type { CheckAccess } from "../types/executor-hooks.ts";
+import { isRejection } from "../types/state-machine.ts";
+import type { ApplyResult } from "./apply-result.ts";
+import { rejectsProposals } from "./executor/batch.ts";
+import { type Executor, proposeOptions } from "./executor/executor.ts";
+import { QueuedCall, type QueuedCallOwner } from "./executor/queued-call.ts";
+import type { SessionTable } from "./session-table.ts";
 
 /** How often the held calls are checked for what no call announces, such as a lost leadership. */
 const reviewMs = 20;

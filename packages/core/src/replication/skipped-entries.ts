@@ -1,6 +1,6 @@
 import { type ChunkReader, concatBytes, encodeListHeader, readU64 } from "@octopii/common";
 import type { Index } from "@octopii/raft";
-import { encodeNumbers } from "../protocol/encode-numbers.js";
+import { encodeNumbers } from "../protocol/encode-numbers.ts";
 
 const formatVersion = 1;
 /** Each skip is a manual decision, so a larger count means corruption. */

@@ -1,11 +1,11 @@
 import { ChunkReader } from "@octopii/common";
 import { AddressBook } from "@octopii/raft-server/internal";
-import { BackupNonces } from "./backup-nonces.js";
-import { ResultHashes } from "./divergence/result-hashes.js";
-import { type CatalogView, encodeCatalog, FileCatalog } from "./file-catalog.js";
-import { RevokedCertificates } from "./revoked-certificates.js";
-import { SessionTable } from "./session-table.js";
-import { SkippedEntries } from "./skipped-entries.js";
+import { BackupNonces } from "./backup-nonces.ts";
+import { ResultHashes } from "./divergence/result-hashes.ts";
+import { type CatalogView, encodeCatalog, FileCatalog } from "./file-catalog.ts";
+import { RevokedCertificates } from "./revoked-certificates.ts";
+import { SessionTable } from "./session-table.ts";
+import { SkippedEntries } from "./skipped-entries.ts";
 
 /**
  * Core's own replicated state. It precedes the application's in a snapshot: the address book, the

@@ -1,5 +1,5 @@
 import { PendingWork } from "@octopii/common";
-import { CoreError } from "../types/errors.js";
+import { CoreError } from "../types/errors.ts";
 
 /** Every `stage` that the leader proposes passes through this gate. */
 export class StageGate {

@@ -2,13 +2,13 @@ import { ChunkReader } from "@octopii/common";
 import type { Index } from "@octopii/raft";
 import { openChunks, restoreMachine } from "@octopii/raft/internal";
 import { AddressBook } from "@octopii/raft-server/internal";
-import type { EmbeddedStateMachine, Halt } from "../types/state-machine.js";
-import type { Checkpointer } from "./checkpointer.js";
-import type { ApplyWork, CommandApplier } from "./command-applier.js";
-import type { Damage, DamageObserver } from "./damage.js";
-import type { History } from "./history.js";
-import { captureInitialState, readUntilAborted } from "./machine-snapshots.js";
-import type { OwnState } from "./snapshot-layout.js";
+import type { EmbeddedStateMachine, Halt } from "../types/state-machine.ts";
+import type { Checkpointer } from "./checkpointer.ts";
+import type { ApplyWork, CommandApplier } from "./command-applier.ts";
+import type { Damage, DamageObserver } from "./damage.ts";
+import type { History } from "./history.ts";
+import { captureInitialState, readUntilAborted } from "./machine-snapshots.ts";
+import type { OwnState } from "./snapshot-layout.ts";
 
 /** Receives state changes of a `ReplicatedStateMachine`. */
 export interface StateMachineObserver extends DamageObserver {

@@ -1,8 +1,8 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { Index, RaftNodeEvent, RaftStatus } from "@octopii/raft";
-import type { Alarm } from "../types/events.js";
-import type { Alarms } from "./alarms.js";
-import { describeForStatus } from "./divergence/digest-samples.js";
+import type { Alarm } from "../types/events.ts";
+import type { Alarms } from "./alarms.ts";
+import { describeForStatus } from "./divergence/digest-samples.ts";
 
 /** A capture that delays commands for this long is slow. */
 const slowCaptureMs = 1_000;

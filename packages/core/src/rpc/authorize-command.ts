@@ -1,10 +1,10 @@
 import type { PeerIdentity } from "@octopii/interfaces";
-import type { NodeContext } from "../context/node-context.js";
-import { audit } from "../permissions/audit.js";
-import { attachedPeers } from "../permissions/permissions.js";
-import type { CommandCall } from "../types/command-call.js";
-import { CoreError } from "../types/errors.js";
-import { getForwardedCaller, isForwarded } from "./forwarder.js";
+import type { NodeContext } from "../context/node-context.ts";
+import { audit } from "../permissions/audit.ts";
+import { attachedPeers } from "../permissions/permissions.ts";
+import type { CommandCall } from "../types/command-call.ts";
+import { CoreError } from "../types/errors.ts";
+import { getForwardedCaller, isForwarded } from "./forwarder.ts";
 
 /** The ordinary commands that have been logged. Each connection has its own identity object. */
 const loggedCommands = new WeakMap<PeerIdentity, Set<string>>();

@@ -1,10 +1,10 @@
 import { copyBytes, readU64, writeU64 } from "@octopii/common";
 import type { Commit } from "@octopii/raft";
-import type { NodeParts } from "../context/node-parts.js";
-import { toCallerError } from "../protocol/error-mapping.js";
-import { type AttemptLimits, RetryContext, RetryState } from "../protocol/retry.js";
-import { CoreError, isCoreError } from "../types/errors.js";
-import { isRejection, type Rejection } from "../types/state-machine.js";
+import type { NodeParts } from "../context/node-parts.ts";
+import { toCallerError } from "../protocol/error-mapping.ts";
+import { type AttemptLimits, RetryContext, RetryState } from "../protocol/retry.ts";
+import { CoreError, isCoreError } from "../types/errors.ts";
+import { isRejection, type Rejection } from "../types/state-machine.ts";
 
 const commitBytes = 16;
 

@@ -1,7 +1,7 @@
 import type { Scheduler } from "@octopii/interfaces";
-import type { NodeEvents } from "../monitoring/node-event-emitter.js";
-import { type LeaderView, maxLeaderPollMs } from "../protocol/methods.js";
-import type { NodeStatus } from "../types/status.js";
+import type { NodeEvents } from "../monitoring/node-event-emitter.ts";
+import { type LeaderView, maxLeaderPollMs } from "../protocol/methods.ts";
+import type { NodeStatus } from "../types/status.ts";
 
 /** Further polls return immediately. A client has at most one poll on each member. */
 const maxPolls = 4_096;

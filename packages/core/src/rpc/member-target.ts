@@ -13,12 +13,12 @@ import {
   isRetryable,
   renameRpcLimits,
   toCallerError,
-} from "../protocol/error-mapping.js";
-import { openOnFirstRead } from "../protocol/open-on-first-read.js";
-import { type AttemptLimits, type RetryContext, RetryState } from "../protocol/retry.js";
-import type { CallOptions } from "../types/call-options.js";
-import { CoreError, isCoreError } from "../types/errors.js";
-import { checkEach } from "./check-each.js";
+} from "../protocol/error-mapping.ts";
+import { openOnFirstRead } from "../protocol/open-on-first-read.ts";
+import { type AttemptLimits, type RetryContext, RetryState } from "../protocol/retry.ts";
+import type { CallOptions } from "../types/call-options.ts";
+import { CoreError, isCoreError } from "../types/errors.ts";
+import { checkEach } from "./check-each.ts";
 
 type MemberCallOptions = RpcCallOptions & {
   readonly idempotent?: boolean;

@@ -1,27 +1,27 @@
 import { concatBytes } from "@octopii/common";
 import type { RpcContext } from "@octopii/rpc";
-import type { Lifecycle } from "../context/lifecycle.js";
-import type { NodeContext } from "../context/node-context.js";
-import type { NodeParts } from "../context/node-parts.js";
-import { createEarlyError } from "../protocol/early-error.js";
+import type { Lifecycle } from "../context/lifecycle.ts";
+import type { NodeContext } from "../context/node-context.ts";
+import type { NodeParts } from "../context/node-parts.ts";
+import { createEarlyError } from "../protocol/early-error.ts";
 import {
   decodeEnvelope,
   type Envelope,
   encodeRandomOpen,
   isOpen,
   orderVersion,
-} from "../protocol/envelope.js";
-import { forwardMethod } from "../protocol/methods.js";
-import type { AttemptLimits } from "../protocol/retry.js";
-import type { SessionDependencies } from "../protocol/session.js";
-import type { RaftGroup } from "../replication/raft-group.js";
-import type { DiskMonitor } from "../storage/space/disk-monitor.js";
-import type { CallOptions } from "../types/call-options.js";
-import { CoreError, closedNodeError, findCommandError } from "../types/errors.js";
-import { findAddresseeError } from "../types/state-machine.js";
-import { authorizeCommand } from "./authorize-command.js";
-import { waitUntilApplied } from "./forwarded-commit.js";
-import { type Forwarder, getForwardedCaller, isForwarded, type LeaderCall } from "./forwarder.js";
+} from "../protocol/envelope.ts";
+import { forwardMethod } from "../protocol/methods.ts";
+import type { AttemptLimits } from "../protocol/retry.ts";
+import type { SessionDependencies } from "../protocol/session.ts";
+import type { RaftGroup } from "../replication/raft-group.ts";
+import type { DiskMonitor } from "../storage/space/disk-monitor.ts";
+import type { CallOptions } from "../types/call-options.ts";
+import { CoreError, closedNodeError, findCommandError } from "../types/errors.ts";
+import { findAddresseeError } from "../types/state-machine.ts";
+import { authorizeCommand } from "./authorize-command.ts";
+import { waitUntilApplied } from "./forwarded-commit.ts";
+import { type Forwarder, getForwardedCaller, isForwarded, type LeaderCall } from "./forwarder.ts";
 
 interface Parts extends NodeParts {
   readonly diskMonitor: DiskMonitor;

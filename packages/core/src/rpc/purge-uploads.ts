@@ -1,9 +1,9 @@
-import type { NodeParts } from "../context/node-parts.js";
-import type { UploadCollector } from "../files/leader/upload-collector.js";
-import { collectUploadsMethod } from "../protocol/file-methods.js";
-import type { AttemptLimits } from "../protocol/retry.js";
-import type { PurgedUploads } from "../types/files.js";
-import type { Forwarder } from "./forwarder.js";
+import type { NodeParts } from "../context/node-parts.ts";
+import type { UploadCollector } from "../files/leader/upload-collector.ts";
+import { collectUploadsMethod } from "../protocol/file-methods.ts";
+import type { AttemptLimits } from "../protocol/retry.ts";
+import type { PurgedUploads } from "../types/files.ts";
+import type { Forwarder } from "./forwarder.ts";
 
 interface PurgeParts extends NodeParts {
   readonly forwarder: Forwarder;

@@ -9,12 +9,12 @@ import {
   type Service,
   type ServiceHandlers,
 } from "@octopii/rpc";
-import type { ResolvedDependencies } from "../options/dependencies.js";
-import type { AnyOperation } from "../permissions/permissions.js";
-import { toRpcError } from "../protocol/error-mapping.js";
-import { isOwnMethod } from "../protocol/methods.js";
-import { createServiceLimit } from "./create-service-limit.js";
-import type { NodeServiceOptions } from "./service-options.js";
+import type { ResolvedDependencies } from "../options/dependencies.ts";
+import type { AnyOperation } from "../permissions/permissions.ts";
+import { toRpcError } from "../protocol/error-mapping.ts";
+import { isOwnMethod } from "../protocol/methods.ts";
+import { createServiceLimit } from "./create-service-limit.ts";
+import type { NodeServiceOptions } from "./service-options.ts";
 
 /** The router that holds a method's handler, and the permission that its callers need. */
 interface Route {

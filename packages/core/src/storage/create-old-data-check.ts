@@ -1,9 +1,9 @@
 import { ChunkReader, getErrorCode } from "@octopii/common";
 import { type OldDataCheck, OldFormatError } from "@octopii/raft-server/internal";
-import { decodeEnvelope } from "../protocol/envelope.js";
-import { skipOwnState } from "../replication/snapshot-layout.js";
-import { getExecutorHooks } from "../types/executor-hooks.js";
-import type { EmbeddedStateMachine } from "../types/state-machine.js";
+import { decodeEnvelope } from "../protocol/envelope.ts";
+import { skipOwnState } from "../replication/snapshot-layout.ts";
+import { getExecutorHooks } from "../types/executor-hooks.ts";
+import type { EmbeddedStateMachine } from "../types/state-machine.ts";
 
 /**
  * Finds the data of format 1 that this release cannot convert: a snapshot without the section of

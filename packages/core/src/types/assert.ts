@@ -1,4 +1,4 @@
-import { CoreError } from "./errors.js";
+import { CoreError } from "./errors.ts";
 
 /** Describes a state that only a bug in this package can cause, whatever a caller sends. */
 export function createInvariantError(problem: string): CoreError {

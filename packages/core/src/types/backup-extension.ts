@@ -1,7 +1,7 @@
 import type { Clock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 import type { Entry, RaftStatus } from "@octopii/raft";
-import type { BackupInfo, BackupMoment, BackupReport, DisplacedHistory } from "./backup.js";
-import type { EmbeddedStateMachine } from "./state-machine.js";
+import type { BackupInfo, BackupMoment, BackupReport, DisplacedHistory } from "./backup.ts";
+import type { EmbeddedStateMachine } from "./state-machine.ts";
 
 /** What a node calls for its option `backup`. `@octopii/backup` implements it. */
 export interface BackupExtension {

@@ -1,6 +1,6 @@
 import type { Readable } from "node:stream";
 import type { NodeId } from "@octopii/interfaces";
-import type { QueryOptions } from "./call-options.js";
+import type { QueryOptions } from "./call-options.ts";
 
 /** Describes a replicated file. */
 export interface FileInfo {

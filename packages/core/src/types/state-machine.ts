@@ -1,7 +1,7 @@
 import { anything, aString, checkOptions } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
-import { CoreError } from "./errors.js";
+import { CoreError } from "./errors.ts";
 
 /** The log position of the command being applied. It is the same on every replica. */
 export interface ApplyContext {

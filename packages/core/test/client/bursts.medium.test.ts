@@ -1,7 +1,7 @@
 import { defineService, unary } from "@octopii/rpc";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient } from "../../src/index.js";
+import { createClient } from "../../src/index.ts";
 
 const request = Uint8Array.of(1);
 const createMachine = () => ({

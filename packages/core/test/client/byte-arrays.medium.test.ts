@@ -5,7 +5,7 @@ import {
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient, defineStateMachine } from "../../src/index.js";
+import { createClient, defineStateMachine } from "../../src/index.ts";
 
 const hashes = defineStateMachine({
   name: "hashes",

@@ -14,8 +14,8 @@ import {
   keyValueStore,
   type NodeDependencies,
   type NodeOptions,
-} from "../../src/index.js";
-import { captureError } from "../support/promises.js";
+} from "../../src/index.ts";
+import { captureError } from "../support/promises.ts";
 
 const small = Uint8Array.of(1, 2, 3);
 const large = new Uint8Array(4 * 1024 * 1024).fill(7);

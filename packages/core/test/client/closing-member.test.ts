@@ -2,7 +2,7 @@ import type { Transport } from "@octopii/interfaces";
 import { createServiceClient, defineService, unary } from "@octopii/rpc";
 import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient, keyValueStore } from "../../src/index.js";
+import { createClient, keyValueStore } from "../../src/index.ts";
 
 const app = defineService("app", { work: unary<void, string>() });
 

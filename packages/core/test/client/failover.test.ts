@@ -1,8 +1,8 @@
 import type { Random } from "@octopii/interfaces";
 import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { adminIdentity, bytes, text } from "../support/nodes.js";
+import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import { adminIdentity, bytes, text } from "../support/nodes.ts";
 
 describe("a client connected to a member without a leader", () => {
   it("reads from another member if the first one was just partitioned", async () => {

@@ -14,8 +14,8 @@ import {
   Rejection,
   recoverCluster,
   type StateMachine,
-} from "../../src/index.js";
-import { createWatchdogSpy } from "../support/watchdog-spy.js";
+} from "../../src/index.ts";
+import { createWatchdogSpy } from "../support/watchdog-spy.ts";
 
 const request = new Uint8Array(1);
 let onQuery = (): void => undefined;

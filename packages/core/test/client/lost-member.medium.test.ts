@@ -1,7 +1,7 @@
 import { members, startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { adminIdentity, bytes, createJoiningNode, createTestNode } from "../support/nodes.js";
+import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import { adminIdentity, bytes, createJoiningNode, createTestNode } from "../support/nodes.ts";
 
 /** Starts a cluster, and a client that is on the leader and never detects a dead connection. */
 async function setUp(seed: number) {

@@ -1,8 +1,8 @@
 import type { Transport } from "@octopii/interfaces";
 import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore } from "../../src/index.js";
-import { bytes } from "../support/nodes.js";
+import { createClient, keyValueClient, keyValueStore } from "../../src/index.ts";
+import { bytes } from "../support/nodes.ts";
 
 const all = members.map(({ address }) => address);
 /** The membership does not list records, so they differ from the members' addresses. */

@@ -2,10 +2,10 @@ import type { Connection } from "@octopii/interfaces";
 import { createRouter, createRpc } from "@octopii/rpc";
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { type Client, createClient } from "../../src/client/client.js";
-import { tooManyClientsCode } from "../../src/network/transport/close-codes.js";
-import { adminMethod } from "../../src/protocol/admin-request.js";
-import { queryMethod } from "../../src/protocol/methods.js";
+import { type Client, createClient } from "../../src/client/client.ts";
+import { tooManyClientsCode } from "../../src/network/transport/close-codes.ts";
+import { adminMethod } from "../../src/protocol/admin-request.ts";
+import { queryMethod } from "../../src/protocol/methods.ts";
 
 /** Makes a call to a member that disconnects while it runs the call, and then refuses the retry. */
 async function getError(call: (client: Client) => Promise<unknown>): Promise<unknown> {

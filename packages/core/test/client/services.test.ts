@@ -11,7 +11,7 @@ import {
 } from "@octopii/rpc";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createClient, keyValueStore } from "../../src/index.js";
+import { createClient, keyValueStore } from "../../src/index.ts";
 
 const codecs = { request: textCodec, response: textCodec };
 const whoami = defineMethod("app.whoami", codecs);

@@ -5,7 +5,7 @@ import {
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it, vi } from "vitest";
-import { createClient, keyValueClient, keyValueStore } from "../../src/index.js";
+import { createClient, keyValueClient, keyValueStore } from "../../src/index.ts";
 
 const large = new Uint8Array(500_000);
 const small = Uint8Array.of(1);

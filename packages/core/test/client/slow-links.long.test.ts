@@ -8,7 +8,7 @@ import {
 } from "@octopii/certificates";
 import { createSlowLink, receiveMessage, slowLinks } from "@octopii/test-helpers/slow-link";
 import { describe, it } from "vitest";
-import type { PeerSettings } from "./slow-link-peer.js";
+import type { PeerSettings } from "./slow-link-peer.ts";
 
 const cluster = "slow";
 const peer = new URL("./slow-link-peer.ts", import.meta.url);

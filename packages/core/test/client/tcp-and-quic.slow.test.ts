@@ -3,7 +3,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { connect, createNode, defineStateMachine, type Node } from "../../src/index.js";
+import { connect, createNode, defineStateMachine, type Node } from "../../src/index.ts";
 
 const requestTimeoutMs = 60_000;
 

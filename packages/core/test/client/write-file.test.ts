@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeFileSystem, systemRandom } from "@octopii/system";
 import { expect, it } from "vitest";
-import { writeFile } from "../../src/client/write-backup.js";
+import { writeFile } from "../../src/client/write-backup.ts";
 
 it("writes a backup whose name has the greatest length that the file system allows", async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), "octopii-"));

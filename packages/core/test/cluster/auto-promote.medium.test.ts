@@ -1,6 +1,6 @@
 import { getAddress, members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { keyValueStore, type NodeOptions, readEnvironment } from "../../src/index.js";
+import { keyValueStore, type NodeOptions, readEnvironment } from "../../src/index.ts";
 
 const listFourth = (address = getAddress(4)) => [...members, { id: 4, address }];
 

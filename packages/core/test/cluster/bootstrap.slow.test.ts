@@ -1,8 +1,8 @@
 import { createCluster, members } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore } from "../../src/index.js";
-import { bytes } from "../support/nodes.js";
+import { keyValueClient, keyValueStore } from "../../src/index.ts";
+import { bytes } from "../support/nodes.ts";
 
 describe("bootstrap", () => {
   it.each([1, 2, 3])("waits for initial member %i and names it", async (late) => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { ClusterClock } from "../../src/cluster/time/cluster-clock.js";
+import { ClusterClock } from "../../src/cluster/time/cluster-clock.ts";
 
 const dayMs = 86_400_000;
 

@@ -2,10 +2,10 @@ import type { Connection } from "@octopii/interfaces";
 import { createRpc } from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createNode, keyValueStore } from "../../src/index.js";
-import { resolveNodeOptions } from "../../src/options/resolve-options.js";
-import { statusMethod } from "../../src/protocol/methods.js";
-import { createReplicaIdentity, ReplicaSet } from "../support/replica-set.js";
+import { createNode, keyValueStore } from "../../src/index.ts";
+import { resolveNodeOptions } from "../../src/options/resolve-options.ts";
+import { statusMethod } from "../../src/protocol/methods.ts";
+import { createReplicaIdentity, ReplicaSet } from "../support/replica-set.ts";
 
 beforeAll(prepareWalrus);
 

@@ -1,8 +1,8 @@
 import { listForJoin, members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { getJoinState } from "../../src/cluster/membership/join-cluster.js";
-import { createNetworkFaults, keyValueClient, keyValueStore } from "../../src/index.js";
-import type { NetworkFaults } from "../../src/network/network-faults.js";
+import { getJoinState } from "../../src/cluster/membership/join-cluster.ts";
+import { createNetworkFaults, keyValueClient, keyValueStore } from "../../src/index.ts";
+import type { NetworkFaults } from "../../src/network/network-faults.ts";
 import {
   bytes,
   createIdentity,
@@ -10,7 +10,7 @@ import {
   createRecordingLogger,
   createTestNode,
   text,
-} from "../support/nodes.js";
+} from "../support/nodes.ts";
 
 const address = (id: number): string => `n${id}:7000`;
 

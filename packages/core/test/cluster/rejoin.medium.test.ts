@@ -1,7 +1,7 @@
 import { createCluster, listForJoin, members } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { bytes, text } from "../support/nodes.js";
+import { keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import { bytes, text } from "../support/nodes.ts";
 
 const others = members.slice(1);
 // Force the leader to send the log in many sequential messages.

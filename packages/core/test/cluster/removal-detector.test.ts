@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { isRemovalLikely } from "../../src/cluster/membership/removal-detector.js";
+import { isRemovalLikely } from "../../src/cluster/membership/removal-detector.ts";
 
 const listed = (appliedIndex: number) => ({ appliedIndex, isListed: true });
 const unlisted = (appliedIndex: number) => ({ appliedIndex, isListed: false });

@@ -1,8 +1,8 @@
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import type { NodeOptions, StateMachine } from "../../src/index.js";
-import { bytes } from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+import type { NodeOptions, StateMachine } from "../../src/index.ts";
+import { bytes } from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 /** Starts three voters. The returned sets name the nodes on which each fault occurs. */
 async function start(options: Partial<NodeOptions> = {}) {

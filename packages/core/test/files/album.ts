@@ -1,6 +1,6 @@
 import type { ClusterSettings } from "@octopii/test-helpers/simulated-cluster";
-import { defineStateMachine, type Files, type Replicated } from "../../src/index.js";
-import { startFiles } from "./support.js";
+import { defineStateMachine, type Files, type Replicated } from "../../src/index.ts";
+import { startFiles } from "./support.ts";
 
 export const hourMs = 3_600_000;
 export const forged = `octopii-file-${"0".repeat(64)}`;

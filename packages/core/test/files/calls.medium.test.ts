@@ -3,11 +3,11 @@ import { noopLogger } from "@octopii/common";
 import { createRpc } from "@octopii/rpc";
 import { asClient } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it, vi } from "vitest";
-import type { Files } from "../../src/index.js";
-import { encodeFileEntry } from "../../src/protocol/envelope.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
-import type { PutProgress } from "../../src/types/files.js";
-import { createContent, mib, readAll, sha256, slowCopies, startFiles } from "./support.js";
+import type { Files } from "../../src/index.ts";
+import { encodeFileEntry } from "../../src/protocol/envelope.ts";
+import { proposeMethod } from "../../src/protocol/methods.ts";
+import type { PutProgress } from "../../src/types/files.ts";
+import { createContent, mib, readAll, sha256, slowCopies, startFiles } from "./support.ts";
 
 const dependencies = { allowFileClients: true };
 const small = createContent(100);

@@ -1,10 +1,10 @@
 import { Readable } from "node:stream";
 import { ChunkReader } from "@octopii/common";
 import { expect, it } from "vitest";
-import { decodeEnvelope, encodeFileEntry } from "../../src/protocol/envelope.js";
-import type { FileEntry, PutEntry, StageEntry } from "../../src/protocol/file-entry.js";
-import { encodeCatalog, FileCatalog } from "../../src/replication/file-catalog.js";
-import { maxRecentPuts } from "../../src/replication/recent-puts.js";
+import { decodeEnvelope, encodeFileEntry } from "../../src/protocol/envelope.ts";
+import type { FileEntry, PutEntry, StageEntry } from "../../src/protocol/file-entry.ts";
+import { encodeCatalog, FileCatalog } from "../../src/replication/file-catalog.ts";
+import { maxRecentPuts } from "../../src/replication/recent-puts.ts";
 
 const stage = (tag: number, name = "f", digit = "a"): StageEntry => ({
   type: "stage",

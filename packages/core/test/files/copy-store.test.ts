@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
 import { createSimulation } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { CopyStore } from "../../src/files/disk/copy-store.js";
-import { createContent, mib, sha256 } from "./support.js";
+import { CopyStore } from "../../src/files/disk/copy-store.ts";
+import { createContent, mib, sha256 } from "./support.ts";
 
 const tag = "0123456789abcdef";
 const piece = 64 * 1024;

@@ -1,6 +1,6 @@
 import { getAddress } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { startFileCluster } from "./failing-cluster.js";
+import { startFileCluster } from "./failing-cluster.ts";
 
 /** Too large for the log, so that a put stages it. */
 const content = Buffer.alloc(40_000, 7);

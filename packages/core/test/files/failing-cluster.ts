@@ -1,5 +1,5 @@
 import { createCluster, listForJoin } from "@octopii/test-helpers/simulated-cluster";
-import { keyValueStore, type NodeOptions } from "../../src/index.js";
+import { keyValueStore, type NodeOptions } from "../../src/index.ts";
 
 /** Starts a cluster that node 1 leads. The nodes in `failing` follow the log, but store no file. */
 export async function startFileCluster(

@@ -1,7 +1,7 @@
 import { listForJoin } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { defineStateMachine, keyValueClient, type StateMachine } from "../../src/index.js";
-import { createContent, mib, readAll, sha256, slowCopies, startFiles } from "./support.js";
+import { defineStateMachine, keyValueClient, type StateMachine } from "../../src/index.ts";
+import { createContent, mib, readAll, sha256, slowCopies, startFiles } from "./support.ts";
 
 const small = createContent(100);
 const medium = createContent(300_000, 1);

@@ -2,14 +2,14 @@ import { randomBytes } from "node:crypto";
 import { createRpc } from "@octopii/rpc";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { expect, it, onTestFinished } from "vitest";
-import { createCluster } from "../../../internal/transport-common/test/support/cluster.js";
-import { createPairConnector } from "../../../internal/transport-common/test/support/nodes.js";
+import { createCluster } from "../../../internal/transport-common/test/support/cluster.ts";
+import { createPairConnector } from "../../../internal/transport-common/test/support/nodes.ts";
 import {
   freeMessage,
   handOver,
   openFileMethod,
   putFileMethod,
-} from "../../src/protocol/file-methods.js";
+} from "../../src/protocol/file-methods.ts";
 
 const sizes = [1, 8_191, 8_192, 9_000, 9_000, 16_384, 65_536, 65_537, 262_144, 5, 1_048_576];
 

@@ -4,7 +4,7 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { getErrorCode, noopLogger } from "@octopii/common";
-import { createNode, keyValueStore } from "../../src/index.js";
+import { createNode, keyValueStore } from "../../src/index.ts";
 
 const { count, callCount, ...options } = JSON.parse(process.argv[2] as string);
 const node = createNode(options, { stateMachine: keyValueStore(), logger: noopLogger });

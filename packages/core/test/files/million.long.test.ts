@@ -9,15 +9,15 @@ import {
 } from "@octopii/raft-server/internal";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it } from "vitest";
-import { CopyStore } from "../../src/files/disk/copy-store.js";
-import { type PackMember, PackStore } from "../../src/files/disk/pack-store.js";
-import { keyValueStore, type NodeOptions } from "../../src/index.js";
-import { resolveNodeOptions } from "../../src/options/resolve-options.js";
-import { maxFiles } from "../../src/replication/file-catalog.js";
-import { toRaftSnapshot } from "../../src/replication/machine-snapshots.js";
-import { OwnState } from "../../src/replication/snapshot-layout.js";
-import { createDirectoryOwner } from "../../src/storage/directory/directory-owner.js";
-import type { Result } from "./million-node.js";
+import { CopyStore } from "../../src/files/disk/copy-store.ts";
+import { type PackMember, PackStore } from "../../src/files/disk/pack-store.ts";
+import { keyValueStore, type NodeOptions } from "../../src/index.ts";
+import { resolveNodeOptions } from "../../src/options/resolve-options.ts";
+import { maxFiles } from "../../src/replication/file-catalog.ts";
+import { toRaftSnapshot } from "../../src/replication/machine-snapshots.ts";
+import { OwnState } from "../../src/replication/snapshot-layout.ts";
+import { createDirectoryOwner } from "../../src/storage/directory/directory-owner.ts";
+import type { Result } from "./million-node.ts";
 
 const callCount = 10_000;
 

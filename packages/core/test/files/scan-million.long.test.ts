@@ -1,11 +1,11 @@
 import { hash } from "node:crypto";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { expect, it } from "vitest";
-import type { FilesHost } from "../../src/files/files-host.js";
-import { UploadCollector } from "../../src/files/leader/upload-collector.js";
-import { defineStateMachine } from "../../src/index.js";
-import { FileCatalog } from "../../src/replication/file-catalog.js";
-import { type ExecutorHooks, getExecutorHooks } from "../../src/types/executor-hooks.js";
+import type { FilesHost } from "../../src/files/files-host.ts";
+import { UploadCollector } from "../../src/files/leader/upload-collector.ts";
+import { defineStateMachine } from "../../src/index.ts";
+import { FileCatalog } from "../../src/replication/file-catalog.ts";
+import { type ExecutorHooks, getExecutorHooks } from "../../src/types/executor-hooks.ts";
 
 const rowCount = 1_000_000;
 const batchSize = 2_000;

@@ -1,10 +1,10 @@
 import { Writable } from "node:stream";
 import type { ClusterSettings } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
-import { CopyStore } from "../../src/files/disk/copy-store.js";
-import { PackStore } from "../../src/files/disk/pack-store.js";
-import { type Files, inspectNode, recoverCluster, type StateMachine } from "../../src/index.js";
-import { createContent, mib, readAll, startFiles } from "./support.js";
+import { CopyStore } from "../../src/files/disk/copy-store.ts";
+import { PackStore } from "../../src/files/disk/pack-store.ts";
+import { type Files, inspectNode, recoverCluster, type StateMachine } from "../../src/index.ts";
+import { createContent, mib, readAll, startFiles } from "./support.ts";
 
 const ids = [1, 2, 3];
 const count = (length: number): number[] => Array.from({ length }, (_, at) => at);

@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { describe, expect, it, vi } from "vitest";
-import type { FileSource, UploadOptions } from "../../src/types/files.js";
-import { createContent, readAll, sha256, startFiles } from "./support.js";
+import type { FileSource, UploadOptions } from "../../src/types/files.ts";
+import { createContent, readAll, sha256, startFiles } from "./support.ts";
 
 const invalid = { code: "OCTOPII_INVALID_INPUT", outcome: "failed" };
 const tooLarge = { code: "OCTOPII_TOO_LARGE", outcome: "failed" };

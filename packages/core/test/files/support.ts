@@ -6,7 +6,7 @@ import {
   members,
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
-import { createClient, type Files, keyValueStore, type StateMachine } from "../../src/index.js";
+import { createClient, type Files, keyValueStore, type StateMachine } from "../../src/index.ts";
 
 export const mib = 1024 * 1024;
 

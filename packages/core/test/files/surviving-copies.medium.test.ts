@@ -1,7 +1,7 @@
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { inspectNode, keyValueStore, recoverCluster } from "../../src/index.js";
-import { readAll } from "./support.js";
+import { inspectNode, keyValueStore, recoverCluster } from "../../src/index.ts";
+import { readAll } from "./support.ts";
 
 type Cluster = ReturnType<typeof createCluster>;
 

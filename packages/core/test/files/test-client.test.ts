@@ -1,8 +1,8 @@
 import { text } from "node:stream/consumers";
 import { expect, it } from "vitest";
-import { defineStateMachine } from "../../src/index.js";
-import { defineAlbum, forged, notFound } from "./album.js";
-import { createContent, mib, readAll, sha256 } from "./support.js";
+import { defineStateMachine } from "../../src/index.ts";
+import { defineAlbum, forged, notFound } from "./album.ts";
+import { createContent, mib, readAll, sha256 } from "./support.ts";
 
 const album = defineAlbum();
 

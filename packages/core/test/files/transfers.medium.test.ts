@@ -1,6 +1,6 @@
 import { PassThrough } from "node:stream";
 import { describe, expect, it } from "vitest";
-import { createContent, mib, readAll, sha256, startFiles } from "./support.js";
+import { createContent, mib, readAll, sha256, startFiles } from "./support.ts";
 
 const dependencies = { allowFileClients: true };
 const small = createContent(100);

@@ -1,8 +1,8 @@
 // Each test places a command at one point of a scan and its deletes.
 import { expect, it, vi } from "vitest";
-import type { ReplicatedState } from "../../src/machines/typed/replicated-state.js";
-import { getExecutorHooks } from "../../src/types/executor-hooks.js";
-import { hourMs, notFound, startAlbum } from "./album.js";
+import type { ReplicatedState } from "../../src/machines/typed/replicated-state.ts";
+import { getExecutorHooks } from "../../src/types/executor-hooks.ts";
+import { hourMs, notFound, startAlbum } from "./album.ts";
 
 async function setUp(graceMs?: number) {
   const cluster = await startAlbum(graceMs);

@@ -2,9 +2,9 @@ import { inspect } from "node:util";
 import { noopLogger } from "@octopii/common";
 import { members } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
-import { recoverCluster, restoreBackup } from "../../src/index.js";
-import { defineAlbum, forged, hourMs, notFound, startAlbum } from "./album.js";
-import { createContent, mib, readAll, sha256, slowCopies, startFiles } from "./support.js";
+import { recoverCluster, restoreBackup } from "../../src/index.ts";
+import { defineAlbum, forged, hourMs, notFound, startAlbum } from "./album.ts";
+import { createContent, mib, readAll, sha256, slowCopies, startFiles } from "./support.ts";
 
 const invalid = { code: "OCTOPII_INVALID_INPUT" };
 

@@ -1,9 +1,9 @@
 import { getAddress } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
-import { VoterGuard } from "../../src/cluster/membership/voter-guard.js";
-import type { Node } from "../../src/index.js";
-import { StageGate } from "../../src/replication/stage-gate.js";
-import { startFileCluster } from "./failing-cluster.js";
+import { VoterGuard } from "../../src/cluster/membership/voter-guard.ts";
+import type { Node } from "../../src/index.ts";
+import { StageGate } from "../../src/replication/stage-gate.ts";
+import { startFileCluster } from "./failing-cluster.ts";
 
 /** Too large for the log, so that a put stages it. */
 const content = Buffer.alloc(40_000, 7);

@@ -1,7 +1,7 @@
 import { noopLogger } from "@octopii/common";
 import { absent, applyDelta, describeInitial } from "@octopii/typed-state";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { ScriptedReplica } from "../support/typed-replica.js";
+import { ScriptedReplica } from "../support/typed-replica.ts";
 
 it("fails only the command of a batch that changes a built-in, and keeps other patches", async () => {
   onTestFinished(() => {

@@ -1,7 +1,7 @@
 import { cborCodec } from "@octopii/rpc";
 import { createRandom } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
-import { DeltaEncoder } from "../../src/machines/typed/delta-encoder.js";
+import { DeltaEncoder } from "../../src/machines/typed/delta-encoder.ts";
 
 type Random = ReturnType<typeof createRandom>;
 

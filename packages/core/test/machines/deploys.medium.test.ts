@@ -1,7 +1,7 @@
 import { noopLogger } from "@octopii/common";
 import { startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
-import { defineStateMachine, isRejection, Rejection } from "../../src/index.js";
+import { defineStateMachine, isRejection, Rejection } from "../../src/index.ts";
 
 const defineDollars = (release: number) =>
   defineStateMachine({

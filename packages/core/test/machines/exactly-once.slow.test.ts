@@ -13,7 +13,7 @@ import {
   defineStateMachine,
   recoverCluster,
   restoreBackup,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 const mebibyte = 1024 * 1024;
 const patient = { timeoutMs: 50_000 };

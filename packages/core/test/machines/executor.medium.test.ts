@@ -2,11 +2,11 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import v8 from "node:v8";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { defineStateMachine } from "../../src/index.js";
-import { encodeCall } from "../../src/machines/typed/call-codec.js";
-import { encodeClose, encodeOpen } from "../../src/protocol/envelope.js";
-import { RaftGroup } from "../../src/replication/raft-group.js";
-import { encodeSessionCommand } from "../support/session-command.js";
+import { defineStateMachine } from "../../src/index.ts";
+import { encodeCall } from "../../src/machines/typed/call-codec.ts";
+import { encodeClose, encodeOpen } from "../../src/protocol/envelope.ts";
+import { RaftGroup } from "../../src/replication/raft-group.ts";
+import { encodeSessionCommand } from "../support/session-command.ts";
 
 /** `pop` throws on an empty stack, which shows whether the leader's copy is exact. */
 const stack = defineStateMachine({

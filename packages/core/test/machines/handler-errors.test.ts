@@ -6,8 +6,8 @@ import {
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
-import { CoreError, createClient, defineStateMachine, Rejection } from "../../src/index.js";
-import { ScriptedReplica } from "../support/typed-replica.js";
+import { CoreError, createClient, defineStateMachine, Rejection } from "../../src/index.ts";
+import { ScriptedReplica } from "../support/typed-replica.ts";
 
 const faults = {
   bug: () => JSON.parse("{"),

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from "vitest";
-import { copySnapshot, ScriptedReplica } from "../support/typed-replica.js";
+import { copySnapshot, ScriptedReplica } from "../support/typed-replica.ts";
 
 /** Does what `target[a][b] = value` does with the keys of a caller. */
 function assignPath(target: object, path: string): void {

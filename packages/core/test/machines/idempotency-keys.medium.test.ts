@@ -5,8 +5,8 @@ import {
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient, defineStateMachine, Rejection, restoreBackup } from "../../src/index.js";
-import { captureError } from "../support/promises.js";
+import { createClient, defineStateMachine, Rejection, restoreBackup } from "../../src/index.ts";
+import { captureError } from "../support/promises.ts";
 
 const defineBank = (idempotency = {}, version = 1) =>
   defineStateMachine({

@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { defineStateMachine } from "../../src/index.js";
-import { copySnapshot } from "../support/typed-replica.js";
+import { defineStateMachine } from "../../src/index.ts";
+import { copySnapshot } from "../support/typed-replica.ts";
 
 const define = (key: number) =>
   defineStateMachine({

@@ -8,11 +8,11 @@ import {
   type TestCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient, defineStateMachine } from "../../src/index.js";
-import { callByName } from "../../src/machines/typed/call-by-name.js";
-import { decodeResult, encodeCall } from "../../src/machines/typed/call-codec.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
-import { encodeSessionCommand } from "../support/session-command.js";
+import { createClient, defineStateMachine } from "../../src/index.ts";
+import { callByName } from "../../src/machines/typed/call-by-name.ts";
+import { decodeResult, encodeCall } from "../../src/machines/typed/call-codec.ts";
+import { proposeMethod } from "../../src/protocol/methods.ts";
+import { encodeSessionCommand } from "../support/session-command.ts";
 
 const issues = [{ path: ["amount"], message: "Expected a number" }];
 const input: StandardSchema<number> = {

@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
-import { keyValueClient, keyValueStore, Rejection } from "../../src/index.js";
+import { keyValueClient, keyValueStore, Rejection } from "../../src/index.ts";
 import {
   decodeKeyValueRequest,
   encodeKeyValueRequest,
   type KeyValueRequest,
-} from "../../src/machines/key-value/key-value-codec.js";
+} from "../../src/machines/key-value/key-value-codec.ts";
 
 const key = fc.string({ unit: "grapheme", maxLength: 20 });
 const request: fc.Arbitrary<KeyValueRequest> = fc.oneof(

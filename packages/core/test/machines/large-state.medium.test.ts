@@ -8,9 +8,9 @@ import { describe, expect, it } from "vitest";
 import {
   describeExactly,
   separate,
-} from "../../../internal/typed-state/test/support/random-handler.js";
-import { defineStateMachine } from "../../src/machines/typed/define-state-machine.js";
-import { copySnapshot, readChunks, ScriptedReplica } from "../support/typed-replica.js";
+} from "../../../internal/typed-state/test/support/random-handler.ts";
+import { defineStateMachine } from "../../src/machines/typed/define-state-machine.ts";
+import { copySnapshot, readChunks, ScriptedReplica } from "../support/typed-replica.ts";
 
 function createState(length: number, textLength = 1) {
   const rows = Array.from({ length }, (_, id) => ({ id, text: `${id}`.padEnd(textLength) }));

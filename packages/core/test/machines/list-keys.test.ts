@@ -1,7 +1,7 @@
 import { createRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { type ListKeysOptions, listKeys } from "../../src/machines/typed/list-keys.js";
-import { copySnapshot, ScriptedReplica } from "../support/typed-replica.js";
+import { type ListKeysOptions, listKeys } from "../../src/machines/typed/list-keys.ts";
+import { copySnapshot, ScriptedReplica } from "../support/typed-replica.ts";
 
 type Key = string | number | bigint | boolean;
 type Collection = Map<Key, number> | Set<Key>;

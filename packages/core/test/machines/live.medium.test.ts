@@ -9,7 +9,7 @@ import {
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, expectTypeOf, it } from "vitest";
-import { createClient, defineStateMachine, Rejection, type StateMachine } from "../../src/index.js";
+import { createClient, defineStateMachine, Rejection, type StateMachine } from "../../src/index.ts";
 
 let queryCount = 0;
 const lists = defineStateMachine({

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { cloneState, defineStateMachine } from "../../src/index.js";
+import { cloneState, defineStateMachine } from "../../src/index.ts";
 
 type Migration = (state: Record<string, never>) => unknown;
 

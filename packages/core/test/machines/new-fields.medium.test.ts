@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { defineStateMachine } from "../../src/index.js";
+import { defineStateMachine } from "../../src/index.ts";
 
 /** Each process has another initial `key`, as it would with `randomUUID()`. */
 const define = (fields: { key?: string }, release = 0) =>

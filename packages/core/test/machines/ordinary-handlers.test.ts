@@ -2,8 +2,8 @@
 // Handlers as tutorials write them. Each acts as it does on plain data, or is refused at every
 // size with a remedy of one call.
 import { describe, expect, it } from "vitest";
-import { cloneState } from "../../src/machines/typed/state-helpers.js";
-import { ScriptedReplica } from "../support/typed-replica.js";
+import { cloneState } from "../../src/machines/typed/state-helpers.ts";
+import { ScriptedReplica } from "../support/typed-replica.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: each handler uses other fields.
 type State = any;

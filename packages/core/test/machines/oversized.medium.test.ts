@@ -5,8 +5,8 @@ import {
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { createClient, defineStateMachine, Rejection } from "../../src/index.js";
-import { DeltaEncoder } from "../../src/machines/typed/delta-encoder.js";
+import { createClient, defineStateMachine, Rejection } from "../../src/index.ts";
+import { DeltaEncoder } from "../../src/machines/typed/delta-encoder.ts";
 
 const megabyte = "x".repeat(1_000_000);
 const repeat = (length: number, item: unknown) => Object.freeze(Array(length).fill(item));

@@ -11,8 +11,8 @@ import {
   isRejection,
   Rejection,
   type StateMachine,
-} from "../../src/index.js";
-import { bytes } from "../support/nodes.js";
+} from "../../src/index.ts";
+import { bytes } from "../support/nodes.ts";
 
 /** Starts a cluster that rejects each request, with the request's text as the code. */
 async function start(data: unknown) {

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import type { StateMachine } from "../../src/index.js";
+import type { StateMachine } from "../../src/index.ts";
 
 /** Adds bytes, and returns every result in the same buffer. A query adds without storing. */
 function createAdder(): StateMachine {

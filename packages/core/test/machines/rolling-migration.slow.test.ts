@@ -6,7 +6,7 @@ import {
   type TestCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it, vi } from "vitest";
-import { createClient, defineStateMachine, type Node } from "../../src/index.js";
+import { createClient, defineStateMachine, type Node } from "../../src/index.ts";
 
 const defineTotal = (release = 0) =>
   defineStateMachine({

@@ -2,7 +2,7 @@ import { type } from "arktype";
 import * as v from "valibot";
 import { expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { defineStateMachine } from "../../src/index.js";
+import { defineStateMachine } from "../../src/index.ts";
 
 /** Each converts a string, so that its input and its output have different types. */
 const schemas = {

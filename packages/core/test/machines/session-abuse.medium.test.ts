@@ -6,11 +6,11 @@ import {
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient, defineStateMachine } from "../../src/index.js";
-import { encodeCall } from "../../src/machines/typed/call-codec.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
-import { CoreError } from "../../src/types/errors.js";
-import { encodeSessionCommand } from "../support/session-command.js";
+import { createClient, defineStateMachine } from "../../src/index.ts";
+import { encodeCall } from "../../src/machines/typed/call-codec.ts";
+import { proposeMethod } from "../../src/protocol/methods.ts";
+import { CoreError } from "../../src/types/errors.ts";
+import { encodeSessionCommand } from "../support/session-command.ts";
 
 const list = defineStateMachine({
   name: "list",

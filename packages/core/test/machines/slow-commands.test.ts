@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { defineStateMachine } from "../../src/index.js";
+import { defineStateMachine } from "../../src/index.ts";
 
 /** Starts one node whose commands advance its clock by `getCostMs(position)`. */
 async function start(options = {}, getCostMs = (_position: number) => 10) {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { readEnvironment } from "../../src/index.js";
-import { ReplicaSet } from "../support/replica-set.js";
-import { createMembers, kinds } from "./either-kind.js";
+import { readEnvironment } from "../../src/index.ts";
+import { ReplicaSet } from "../support/replica-set.ts";
+import { createMembers, kinds } from "./either-kind.ts";
 
 const ids = [1, 2, 3];
 const advice = "first check the mounts, the other members and the backup";

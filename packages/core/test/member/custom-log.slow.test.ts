@@ -1,8 +1,8 @@
 import { asClient, createCluster, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore, restoreBackup } from "../../src/index.js";
-import { createMembers, kinds } from "./either-kind.js";
-import { createJsonLog } from "./json-log.js";
+import { createClient, keyValueClient, keyValueStore, restoreBackup } from "../../src/index.ts";
+import { createMembers, kinds } from "./either-kind.ts";
+import { createJsonLog } from "./json-log.ts";
 
 describe.each(kinds)("%s() on another write-ahead log", (kind) => {
   async function startCluster(createLog = createJsonLog) {

@@ -1,6 +1,6 @@
 import { getAddress } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createMembers, kinds } from "./either-kind.js";
+import { createMembers, kinds } from "./either-kind.ts";
 
 /** The machine that runs a second process as node 3. */
 const other = 9;

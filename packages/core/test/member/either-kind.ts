@@ -7,7 +7,7 @@ import {
   type NodeDependencies,
   recoverCluster,
   restoreBackup,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 export const kinds = ["startRaftServer", "createNode"] as const;
 export type Kind = (typeof kinds)[number];

@@ -6,9 +6,9 @@ import {
   getSystem,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore } from "../../src/index.js";
-import { backupMethod } from "../../src/protocol/methods.js";
-import { createMembers, kinds } from "./either-kind.js";
+import { createClient, keyValueClient, keyValueStore } from "../../src/index.ts";
+import { backupMethod } from "../../src/protocol/methods.ts";
+import { createMembers, kinds } from "./either-kind.ts";
 
 it.each(kinds)("logs no warning when %s() creates a cluster on loopback", async (kind) => {
   const { startOn, redirects, write, logs } = createMembers(kind);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { createMembers, kinds } from "./either-kind.js";
+import { createMembers, kinds } from "./either-kind.ts";
 
 const contested = {
   code: "OCTOPII_RAFT_SERVER_MEMBERS_MISMATCH",

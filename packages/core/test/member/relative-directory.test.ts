@@ -5,7 +5,7 @@ import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { FileSnapshotStorage, startRaftServer } from "@octopii/raft-server";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { createNode, createTransport, keyValueClient, keyValueStore } from "../../src/index.js";
+import { createNode, createTransport, keyValueClient, keyValueStore } from "../../src/index.ts";
 
 const previous = process.cwd();
 let root: string;

@@ -1,6 +1,6 @@
 import * as raftServer from "@octopii/raft-server";
 import { expect, it } from "vitest";
-import { createMembers, kinds } from "./either-kind.js";
+import { createMembers, kinds } from "./either-kind.ts";
 
 it.each(kinds)("%s connects two replacements that list only a lost member", async (kind) => {
   const { start, run, node, crash, findLeaders, write } = createMembers(kind);

@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { createMembers, type Kind, kinds } from "./either-kind.js";
+import { createMembers, type Kind, kinds } from "./either-kind.ts";
 
 /** Creates members that count in plain files, which outlive a crash and the data directory. */
 function createFileMembers(kind: Kind, { canReset = false } = {}) {

@@ -5,7 +5,7 @@ import type { ResolvedHost, ResolveHost } from "@octopii/interfaces";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { isAddress } from "../../src/types/node-options.js";
+import { isAddress } from "../../src/types/node-options.ts";
 
 const hasLoopbackRange = process.platform === "linux";
 if (!hasLoopbackRange) console.warn("Skipping the address tests: they need 127.0.0.0/8.");

@@ -3,8 +3,8 @@ import { defineService, serverStream, unary } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { asClient, asNode } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { keyValueClient } from "../../src/index.js";
-import { type Cluster, faults, kibibyte, start, startLoaded } from "../support/bulk-cluster.js";
+import { keyValueClient } from "../../src/index.ts";
+import { type Cluster, faults, kibibyte, start, startLoaded } from "../support/bulk-cluster.ts";
 
 describe("frequent reads between members with QUIC and TCP", () => {
   /** Reads one key at a time, and returns how long each read took. */

@@ -19,7 +19,7 @@ import {
   createTransport,
   keyValueStore,
   type NodeOptions,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 const cluster = "reef";
 const waitFor = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000 });

@@ -8,14 +8,14 @@ import { systemClock } from "@octopii/system";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
-import { findCredentialProblems } from "../../src/network/certificates/credentials.js";
-import { resolveNodeOptions } from "../../src/options/resolve-options.js";
+import { findCredentialProblems } from "../../src/network/certificates/credentials.ts";
+import { resolveNodeOptions } from "../../src/options/resolve-options.ts";
 import {
   hasOpenssl,
   type Issued,
   type IssueOptions,
   issueWithOpenssl,
-} from "../support/openssl.js";
+} from "../support/openssl.ts";
 
 if (!hasOpenssl) console.warn("Skipping the certificate matrix: OpenSSL 3 is not installed.");
 

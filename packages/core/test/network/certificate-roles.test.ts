@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { identifyForCluster } from "@octopii/certificates";
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
-import { hasOpenssl, issueWithOpenssl } from "../support/openssl.js";
+import { hasOpenssl, issueWithOpenssl } from "../support/openssl.ts";
 
 if (!hasOpenssl) console.warn("Skipping the certificate roles: OpenSSL 3 is not installed.");
 

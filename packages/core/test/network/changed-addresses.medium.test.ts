@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { bytes, createRecordingLogger, createTestNode } from "../support/nodes.js";
+import { keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import { bytes, createRecordingLogger, createTestNode } from "../support/nodes.ts";
 
 it.each([
   ["are new", (address: string) => address],

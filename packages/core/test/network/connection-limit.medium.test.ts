@@ -17,9 +17,9 @@ import {
   keyValueClient,
   keyValueStore,
   type TransportName,
-} from "../../src/index.js";
-import { ConnectionLimit } from "../../src/network/transport/connection-limit.js";
-import { bytes, createRecordingLogger } from "../support/nodes.js";
+} from "../../src/index.ts";
+import { ConnectionLimit } from "../../src/network/transport/connection-limit.ts";
+import { bytes, createRecordingLogger } from "../support/nodes.ts";
 
 const cluster = "test";
 const refused = { code: "OCTOPII_TOO_MANY_CLIENTS", outcome: "failed" };

@@ -1,8 +1,8 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { expect, it } from "vitest";
-import { keyValueClient, keyValueStore } from "../../src/index.js";
-import { bytes, createIdentity, createTestNode } from "../support/nodes.js";
+import { keyValueClient, keyValueStore } from "../../src/index.ts";
+import { bytes, createIdentity, createTestNode } from "../support/nodes.ts";
 
 const options = { tuning: { reconnectMaxMs: 200 } };
 

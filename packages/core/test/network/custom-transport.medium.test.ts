@@ -3,9 +3,9 @@ import { createRpc } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { createClient, createNode, keyValueClient, keyValueStore } from "../../src/index.js";
-import { bytesMethod } from "../support/bytes-method.js";
-import { type BufferHabit, createCustomNetwork } from "../support/custom-transport.js";
+import { createClient, createNode, keyValueClient, keyValueStore } from "../../src/index.ts";
+import { bytesMethod } from "../support/bytes-method.ts";
+import { type BufferHabit, createCustomNetwork } from "../support/custom-transport.ts";
 
 const cluster = "reef";
 const identify = (nodeId: number) => ({ name: `node-${nodeId}`, cluster, nodeId });

@@ -10,10 +10,10 @@ import {
 } from "@octopii/testing/transport-conformance";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { preparePeers } from "../../../internal/transport-common/test/support/peer-factory.js";
-import { steadyTime } from "../../../internal/transport-common/test/support/stalls.js";
-import { createTransport } from "../../src/index.js";
-import { authority, createDual, issue, loadMissingEngine } from "../support/dual.js";
+import { preparePeers } from "../../../internal/transport-common/test/support/peer-factory.ts";
+import { steadyTime } from "../../../internal/transport-common/test/support/stalls.ts";
+import { createTransport } from "../../src/index.ts";
+import { authority, createDual, issue, loadMissingEngine } from "../support/dual.ts";
 
 const [node, member, client] = await Promise.all([issue(1), issue(2), issue("ada")]);
 const createPeerFactory = await preparePeers({ name: "reef", authority });

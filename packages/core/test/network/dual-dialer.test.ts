@@ -1,9 +1,9 @@
 import type { Connection, ConnectionClose, Transport } from "@octopii/interfaces";
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { DualDialer } from "../../src/network/transport/dual-dialer.js";
-import { quicRefusals } from "../../src/network/transport/quic-refusals.js";
-import { createRecordingLogger } from "../support/nodes.js";
+import { DualDialer } from "../../src/network/transport/dual-dialer.ts";
+import { quicRefusals } from "../../src/network/transport/quic-refusals.ts";
+import { createRecordingLogger } from "../support/nodes.ts";
 
 /** After how long a dial settles, and its error code if it fails. */
 type Behavior = readonly [delayMs: number, code?: string, reason?: string];

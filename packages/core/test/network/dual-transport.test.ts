@@ -5,9 +5,9 @@ import { systemScheduler } from "@octopii/system";
 import { createQuicTransport, type QuicTransportOptions } from "@octopii/transport-quic";
 import { createTcpTransport, type TcpTransportOptions } from "@octopii/transport-tcp";
 import { expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
-import { createTransport } from "../../src/index.js";
-import { createDual, issue, loadMissingEngine, occupyUdpPort } from "../support/dual.js";
-import { createRecordingLogger } from "../support/nodes.js";
+import { createTransport } from "../../src/index.ts";
+import { createDual, issue, loadMissingEngine, occupyUdpPort } from "../support/dual.ts";
+import { createRecordingLogger } from "../support/nodes.ts";
 
 const [first, second, client] = await Promise.all([issue(1), issue(2), issue("ada")]);
 const identify = identifyForCluster({ cluster: "reef" });

@@ -8,11 +8,11 @@ import { noopLogger } from "@octopii/common";
 import type { TlsCredentials, TransportDependencies } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { connect } from "../../src/index.js";
+import { connect } from "../../src/index.ts";
 import {
   type CreateTransportOptions,
   createTransport,
-} from "../../src/network/transport/create-transport.js";
+} from "../../src/network/transport/create-transport.ts";
 
 const hourMs = 60 * 60 * 1000;
 const dayMs = 24 * hourMs;

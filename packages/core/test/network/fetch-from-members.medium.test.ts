@@ -1,8 +1,8 @@
 import { createHash, randomBytes } from "node:crypto";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { keyValueStore, type Node } from "../../src/index.js";
-import { getOutcome } from "../support/promises.js";
+import { keyValueStore, type Node } from "../../src/index.ts";
+import { getOutcome } from "../support/promises.ts";
 
 const hash = (bytes: Uint8Array) => createHash("sha256").update(bytes).digest("hex");
 const content = randomBytes(1_000_000);

@@ -7,7 +7,7 @@ import {
 import { withWrites } from "@octopii/test-helpers/writes";
 import { createSimulation } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore, type Node, type NodeEvent } from "../../src/index.js";
+import { keyValueClient, keyValueStore, type Node, type NodeEvent } from "../../src/index.ts";
 import {
   bytes,
   createIdentity,
@@ -15,7 +15,7 @@ import {
   createRecordingLogger,
   createTestNode,
   text,
-} from "../support/nodes.js";
+} from "../support/nodes.ts";
 
 describe("a voter that restarts without its data directory", () => {
   it("rejoins under its old ID after it was removed", async () => {

@@ -10,8 +10,8 @@ import {
 } from "@octopii/test-helpers/node-values";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { connect, createNode, keyValueStore } from "../../src/index.js";
-import { captureError } from "../support/promises.js";
+import { connect, createNode, keyValueStore } from "../../src/index.ts";
+import { captureError } from "../support/promises.ts";
 
 const named = { name: "x" };
 

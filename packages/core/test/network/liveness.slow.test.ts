@@ -2,8 +2,8 @@ import type { Connection, Transport } from "@octopii/interfaces";
 import { createCluster, defaultTiming, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import type { SimulatedProcess } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore, type Node, type NodeOptions } from "../../src/index.js";
-import { bytes, createIdentity } from "../support/nodes.js";
+import { keyValueClient, keyValueStore, type Node, type NodeOptions } from "../../src/index.ts";
+import { bytes, createIdentity } from "../support/nodes.ts";
 
 const electionTimeoutMs = 1_000;
 

@@ -1,9 +1,9 @@
 import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createNetworkFaults, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import type { NetworkFaults } from "../../src/network/network-faults.js";
-import { bytes, text } from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+import { createNetworkFaults, keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import type { NetworkFaults } from "../../src/network/network-faults.ts";
+import { bytes, text } from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 /** Starts three nodes, each with its own {@link NetworkFaults}. */
 async function startWithFaults(seed: number) {

@@ -8,9 +8,9 @@ import {
   keyValueStore,
   type Node,
   type NodeDependencies,
-} from "../../src/index.js";
-import { bytes, createIdentity, text } from "../support/nodes.js";
-import { captureError } from "../support/promises.js";
+} from "../../src/index.ts";
+import { bytes, createIdentity, text } from "../support/nodes.ts";
+import { captureError } from "../support/promises.ts";
 
 const MiB = 1024 * 1024;
 

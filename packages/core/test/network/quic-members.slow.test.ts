@@ -10,9 +10,9 @@ import {
   keyValueStore,
   type Node,
   type NodeOptions,
-} from "../../src/index.js";
-import { DualDialer } from "../../src/network/transport/dual-dialer.js";
-import { createRecordingLogger } from "../support/nodes.js";
+} from "../../src/index.ts";
+import { DualDialer } from "../../src/network/transport/dual-dialer.ts";
+import { createRecordingLogger } from "../support/nodes.ts";
 
 const limits = { timeoutMs: 30_000 };
 const waitFor = (check: () => unknown) => vi.waitFor(check, { timeout: 30_000 });

@@ -17,7 +17,7 @@ import {
   keyValueClient,
   keyValueStore,
   type TransportName,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 const cluster = "reef";
 const cleanups: (() => Promise<unknown>)[] = [];

@@ -1,7 +1,7 @@
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { expect, it, vi } from "vitest";
-import { keyValueStore } from "../../src/index.js";
+import { keyValueStore } from "../../src/index.ts";
 
 async function start() {
   const cluster = withWrites(createCluster(keyValueStore));

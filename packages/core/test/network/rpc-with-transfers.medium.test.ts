@@ -15,7 +15,7 @@ import { createShippingLane, type ShippingLane } from "@octopii/shipping-lane";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
-import { bytesMethod } from "../support/bytes-method.js";
+import { bytesMethod } from "../support/bytes-method.ts";
 
 const cluster = "mixed";
 const create = { quic: createQuicTransport, tcp: createTcpTransport };

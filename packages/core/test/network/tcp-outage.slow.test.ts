@@ -1,8 +1,8 @@
 import { defineService, unary } from "@octopii/rpc";
 import { getAddress, listForJoin } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { keyValueClient } from "../../src/index.js";
-import { faults, kibibyte, start } from "../support/bulk-cluster.js";
+import { keyValueClient } from "../../src/index.ts";
+import { faults, kibibyte, start } from "../support/bulk-cluster.ts";
 
 const writeBytes = 32 * kibibyte;
 /** A refusal resets an idle TCP connection at its next keep-alive, which is within this time. */

@@ -8,7 +8,7 @@ import {
 import type { Connection } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { createTransport } from "../../src/index.js";
+import { createTransport } from "../../src/index.ts";
 
 const cluster = "reef";
 const dayMs = 86_400_000;

@@ -4,8 +4,8 @@ import { members } from "@octopii/test-helpers/simulated-cluster";
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { adminIdentity, bytes, createIdentity, createTestNode } from "../support/nodes.js";
+import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import { adminIdentity, bytes, createIdentity, createTestNode } from "../support/nodes.ts";
 
 beforeAll(() => prepareWalrus());
 

@@ -2,7 +2,7 @@ import type { EventEmitter } from "node:events";
 import type { Server } from "node:http";
 import type { Http2SecureServer } from "node:http2";
 import { expectTypeOf, it } from "vitest";
-import type { DrainableServer } from "../../src/node/io/drain-server.js";
+import type { DrainableServer } from "../../src/node/io/drain-server.ts";
 
 /** How newer releases of @types/node declare the servers that Hono's `serve` may return. */
 interface MappedServer<Events extends Record<keyof Events, unknown[]>> {

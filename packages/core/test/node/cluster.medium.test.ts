@@ -8,8 +8,8 @@ import {
   type Node,
   Rejection,
   type StateMachine,
-} from "../../src/index.js";
-import { bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
+} from "../../src/index.ts";
+import { bytes, createIdentity, createTestNode, text } from "../support/nodes.ts";
 
 describe("a cluster of three nodes", () => {
   it("accepts writes and serves linearizable reads on every node", async () => {

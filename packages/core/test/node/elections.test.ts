@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { keyValueStore } from "../../src/index.js";
+import { keyValueStore } from "../../src/index.ts";
 
 describe("a node with elections disabled", () => {
   it("does not campaign, but votes and accepts a leadership transfer", async () => {

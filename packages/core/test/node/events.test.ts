@@ -3,9 +3,9 @@ import { noopLogger } from "@octopii/common";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { createSimulation } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { NodeEventEmitter } from "../../src/monitoring/node-event-emitter.js";
-import { bytes, createJoiningNode, createTestNode } from "../support/nodes.js";
+import { keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import { NodeEventEmitter } from "../../src/monitoring/node-event-emitter.ts";
+import { bytes, createJoiningNode, createTestNode } from "../support/nodes.ts";
 
 describe("node events", () => {
   it("reports leader, role and membership changes", async () => {

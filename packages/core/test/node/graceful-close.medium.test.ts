@@ -1,8 +1,8 @@
 import { defaultTiming, members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore } from "../../src/index.js";
-import type { EmbeddedNodeDependencies } from "../../src/internal.js";
-import { adminIdentity, bytes } from "../support/nodes.js";
+import { createClient, keyValueClient, keyValueStore } from "../../src/index.ts";
+import type { EmbeddedNodeDependencies } from "../../src/internal.ts";
+import { adminIdentity, bytes } from "../support/nodes.ts";
 
 /** A tenth of the default election timeout. */
 const goalMs = 100;

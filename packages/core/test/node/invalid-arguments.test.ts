@@ -5,9 +5,9 @@ import { systemClock, systemScheduler } from "@octopii/system";
 import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { createMemoryNetwork, createMemoryTransport } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { createNode, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { bytes, createIdentity } from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+import { createNode, keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import { bytes, createIdentity } from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 /** Bypasses the type checker, as a JavaScript caller would. */
 const untyped = (value: unknown): Uint8Array => value as Uint8Array;

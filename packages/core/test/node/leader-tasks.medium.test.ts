@@ -5,9 +5,9 @@ import {
   type TestCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it, vi } from "vitest";
-import type { Node } from "../../src/index.js";
-import { type Counter, counter, counterClient } from "../support/counter.js";
-import { defineSpiedList } from "../support/watchdog-spy.js";
+import type { Node } from "../../src/index.ts";
+import { type Counter, counter, counterClient } from "../support/counter.ts";
+import { defineSpiedList } from "../support/watchdog-spy.ts";
 
 const listAlarms = (node: Node) => node.status().alarms.map(({ type }) => type);
 const listTaskLogs = ({ logs }: TestCluster) => logs.filter((line) => line.includes("Leader task"));

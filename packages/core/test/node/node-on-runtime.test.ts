@@ -2,8 +2,8 @@ import { createRuntime, type Runtime, type RuntimeEvent } from "@octopii/runtime
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createNode, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { bytes, createIdentity, text } from "../support/nodes.js";
+import { createNode, keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import { bytes, createIdentity, text } from "../support/nodes.ts";
 
 beforeAll(() => prepareWalrus());
 

@@ -11,7 +11,7 @@ import {
   stateSizes,
 } from "@octopii/test-helpers/snapshot-values";
 import { describe, expect, it } from "vitest";
-import type { StateMachine } from "../../src/index.js";
+import type { StateMachine } from "../../src/index.ts";
 
 const empty = new Uint8Array(0);
 

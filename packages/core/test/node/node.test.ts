@@ -10,10 +10,10 @@ import {
   type Node,
   type NodeDependencies,
   type StateMachine,
-} from "../../src/index.js";
-import { createEmbeddedNode } from "../../src/internal.js";
-import { bytes, text } from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+} from "../../src/index.ts";
+import { createEmbeddedNode } from "../../src/internal.ts";
+import { bytes, text } from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 describe("query()", () => {
   it("serves a lease read without a round trip only if leaseReads is enabled", async () => {

@@ -8,10 +8,10 @@ import {
   type Node,
   Rejection,
   type StateMachine,
-} from "../../src/index.js";
-import type { KeyValueStore } from "../../src/machines/key-value/key-value-store.js";
-import { bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+} from "../../src/index.ts";
+import type { KeyValueStore } from "../../src/machines/key-value/key-value-store.ts";
+import { bytes, createIdentity, createTestNode, text } from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 /**
  * Regression tests for the cases in which Octopii in Rust loses data, stops or returns wrong

@@ -1,9 +1,9 @@
 import { getAddress, listForJoin, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { type Counter, counter, counterClient } from "../support/counter.js";
-import { text } from "../support/nodes.js";
+import { keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import { type Counter, counter, counterClient } from "../support/counter.ts";
+import { text } from "../support/nodes.ts";
 
 /** Expects every running member to hold exactly the acknowledged writes. */
 async function expectConverged(cluster: ReturnType<typeof withWrites>): Promise<void> {

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { bytes } from "../support/nodes.js";
+import { bytes } from "../support/nodes.ts";
 
 function createCounter() {
   const state = { count: 0 };

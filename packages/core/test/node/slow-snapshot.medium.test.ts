@@ -1,7 +1,7 @@
 import { defineService, unary } from "@octopii/rpc";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createNetworkFaults, keyValueClient, keyValueStore } from "../../src/index.js";
+import { createNetworkFaults, keyValueClient, keyValueStore } from "../../src/index.ts";
 
 const app = defineService("app", { echo: unary<string, string>() });
 

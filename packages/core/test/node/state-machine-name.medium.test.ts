@@ -10,10 +10,10 @@ import {
   keyValueClient,
   type Replicated,
   type StateMachine,
-} from "../../src/index.js";
-import { counter, counterClient } from "../support/counter.js";
-import { bytes, createIdentity, createRecordingLogger, createTestNode } from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+} from "../../src/index.ts";
+import { counter, counterClient } from "../support/counter.ts";
+import { bytes, createIdentity, createRecordingLogger, createTestNode } from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 const mismatch = { code: "OCTOPII_STATE_MACHINE_MISMATCH", outcome: "failed" };
 

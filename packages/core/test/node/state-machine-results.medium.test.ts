@@ -2,9 +2,9 @@ import { Readable } from "node:stream";
 import { restoreMachine } from "@octopii/raft/internal";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import type { Node, StateMachine } from "../../src/index.js";
-import { bytes, createTestNode } from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+import type { Node, StateMachine } from "../../src/index.ts";
+import { bytes, createTestNode } from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 /** Returns a valid snapshot until it has applied `validCommands` commands. */
 function createMachine(snapshot: () => unknown, validCommands: number): StateMachine {

@@ -7,8 +7,8 @@ import {
   keyValueClient,
   keyValueStore,
   readEnvironment,
-} from "../../src/index.js";
-import type { EmbeddedNode } from "../../src/node/node.js";
+} from "../../src/index.ts";
+import type { EmbeddedNode } from "../../src/node/node.ts";
 
 const members = [1, 2].map((id) => ({ id, address: `127.0.0.1:700${id}` }));
 const single = { cluster: "development", id: 1, members: members.slice(0, 1), dev: true };

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
-import { createNode, keyValueStore, readEnvironment } from "../../src/index.js";
-import { nodeOptionNames } from "../../src/internal.js";
+import { createNode, keyValueStore, readEnvironment } from "../../src/index.ts";
+import { nodeOptionNames } from "../../src/internal.ts";
 
 function read(variables: Record<string, string>) {
   const warn = vi.fn();

@@ -9,8 +9,8 @@ import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { createNode, keyValueStore, type NodeOptions } from "../../src/index.js";
-import { createIdentity, createRecordingLogger, createTestNode } from "../support/nodes.js";
+import { createNode, keyValueStore, type NodeOptions } from "../../src/index.ts";
+import { createIdentity, createRecordingLogger, createTestNode } from "../support/nodes.ts";
 
 beforeAll(() => prepareWalrus());
 const authority = await createAuthority({ cluster: "reef" });

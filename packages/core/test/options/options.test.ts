@@ -6,7 +6,7 @@ import {
   isCoreError,
   keyValueStore,
   type NodeOptions,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 const stateMachine = keyValueStore();
 const members = [{ id: 1, address: "127.0.0.1:7001" }];

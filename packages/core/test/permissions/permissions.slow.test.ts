@@ -19,20 +19,20 @@ import {
   type Node,
   type NodeDependencies,
   recoverCluster,
-} from "../../src/index.js";
-import type { NetworkFaults } from "../../src/network/network-faults.js";
-import { adminMethod } from "../../src/protocol/admin-request.js";
-import { encodeSkip } from "../../src/protocol/envelope.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
-import { encodeForwarded } from "../../src/rpc/forwarder.js";
+} from "../../src/index.ts";
+import type { NetworkFaults } from "../../src/network/network-faults.ts";
+import { adminMethod } from "../../src/protocol/admin-request.ts";
+import { encodeSkip } from "../../src/protocol/envelope.ts";
+import { proposeMethod } from "../../src/protocol/methods.ts";
+import { encodeForwarded } from "../../src/rpc/forwarder.ts";
 import {
   bytes,
   createIdentity,
   createJoiningNode,
   createRecordingLogger,
   createTestNode,
-} from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+} from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 const address = (id: number): string => `n${id}:7000`;
 const asNode = (id: number): PeerIdentity => createIdentity(id).identity;

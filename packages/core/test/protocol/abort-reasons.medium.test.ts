@@ -1,9 +1,9 @@
 import { RpcError } from "@octopii/rpc";
 import { getSystem, members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { CoreError, createClient, Rejection } from "../../src/index.js";
-import { counter } from "../support/counter.js";
-import { bytes } from "../support/nodes.js";
+import { CoreError, createClient, Rejection } from "../../src/index.ts";
+import { counter } from "../support/counter.ts";
+import { bytes } from "../support/nodes.ts";
 
 const reasons = [
   new Rejection("The seat is taken."),

@@ -3,8 +3,8 @@ import type { Connection } from "@octopii/interfaces";
 import type { CallOptions, RpcClient } from "@octopii/rpc";
 import { createManualTime } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { type BulkConnection, CallRoute } from "../../src/protocol/call-route.js";
-import { barrierMethod } from "../../src/protocol/methods.js";
+import { type BulkConnection, CallRoute } from "../../src/protocol/call-route.ts";
+import { barrierMethod } from "../../src/protocol/methods.ts";
 
 it("expires a held call whose timer fires early, so that it overtakes no other", () => {
   const time = createManualTime();

@@ -8,20 +8,20 @@ import {
   type Replicated,
   type SessionCallOptions,
   type StateMachine,
-} from "../../src/index.js";
-import { encodeCall } from "../../src/machines/typed/call-codec.js";
+} from "../../src/index.ts";
+import { encodeCall } from "../../src/machines/typed/call-codec.ts";
 import {
   decodeEnvelope,
   decodeWithdrawal,
   encodeClose,
   encodeExpire,
-} from "../../src/protocol/envelope.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
-import { RetryTimers } from "../../src/protocol/retry-timers.js";
-import { ClientSession } from "../../src/protocol/session.js";
-import { bytes, text } from "../support/nodes.js";
-import { captureError } from "../support/promises.js";
-import { encodeSessionCommand } from "../support/session-command.js";
+} from "../../src/protocol/envelope.ts";
+import { proposeMethod } from "../../src/protocol/methods.ts";
+import { RetryTimers } from "../../src/protocol/retry-timers.ts";
+import { ClientSession } from "../../src/protocol/session.ts";
+import { bytes, text } from "../support/nodes.ts";
+import { captureError } from "../support/promises.ts";
+import { encodeSessionCommand } from "../support/session-command.ts";
 
 type Target = Replicated<SessionCallOptions>;
 

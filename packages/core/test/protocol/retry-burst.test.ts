@@ -1,8 +1,8 @@
 import { systemClock, systemScheduler } from "@octopii/system";
 import { expect, it, vi } from "vitest";
-import { RetryContext } from "../../src/protocol/retry.js";
-import { RetryTimers } from "../../src/protocol/retry-timers.js";
-import { CoreError } from "../../src/types/errors.js";
+import { RetryContext } from "../../src/protocol/retry.ts";
+import { RetryTimers } from "../../src/protocol/retry-timers.ts";
+import { CoreError } from "../../src/types/errors.ts";
 
 it("spreads the retries of a burst within its deadline, until a leader is found", async () => {
   const timers = new RetryTimers(systemScheduler);

@@ -1,8 +1,8 @@
 import { getSystem, members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { CoreError, createClient, defineStateMachine, Rejection } from "../../src/index.js";
-import { counter } from "../support/counter.js";
-import { bytes } from "../support/nodes.js";
+import { CoreError, createClient, defineStateMachine, Rejection } from "../../src/index.ts";
+import { counter } from "../support/counter.ts";
+import { bytes } from "../support/nodes.ts";
 
 it.each(["leader", "follower", "client"] as const)(
   "ends a loop with `again` once its %s has closed",

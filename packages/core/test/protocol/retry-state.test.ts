@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { RetryState } from "../../src/protocol/retry.js";
-import { CoreError } from "../../src/types/errors.js";
+import { RetryState } from "../../src/protocol/retry.ts";
+import { CoreError } from "../../src/types/errors.ts";
 
 // Sessions deduplicate the simulator's commands, so it cannot notice a wrong retry of other calls.
 it.each([

@@ -1,13 +1,13 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { expect, it } from "vitest";
-import { decodeEnvelope } from "../../src/protocol/envelope.js";
-import { maxResults } from "../../src/protocol/pending-commands.js";
-import { RetryTimers } from "../../src/protocol/retry-timers.js";
-import { openSession } from "../../src/protocol/session.js";
-import type { ApplyResult } from "../../src/replication/apply-result.js";
-import { unwrapResult } from "../../src/replication/apply-result.js";
-import { maxResultBytes, SessionTable } from "../../src/replication/session-table.js";
-import { CoreError } from "../../src/types/errors.js";
+import { decodeEnvelope } from "../../src/protocol/envelope.ts";
+import { maxResults } from "../../src/protocol/pending-commands.ts";
+import { RetryTimers } from "../../src/protocol/retry-timers.ts";
+import { openSession } from "../../src/protocol/session.ts";
+import type { ApplyResult } from "../../src/replication/apply-result.ts";
+import { unwrapResult } from "../../src/replication/apply-result.ts";
+import { maxResultBytes, SessionTable } from "../../src/replication/session-table.ts";
+import { CoreError } from "../../src/types/errors.ts";
 
 // Lost commands are retried after later commands have filled the result cache. Only the responses
 // to the lost commands can free that space.

@@ -1,14 +1,14 @@
 import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { CoreError, createClient, Rejection } from "../../src/index.js";
-import { decodeEnvelope } from "../../src/protocol/envelope.js";
-import { maxResults } from "../../src/protocol/pending-commands.js";
-import { RetryTimers } from "../../src/protocol/retry-timers.js";
-import { openSession } from "../../src/protocol/session.js";
-import { unwrapResult } from "../../src/replication/apply-result.js";
-import { SessionTable } from "../../src/replication/session-table.js";
-import { counter, counterClient } from "../support/counter.js";
-import { bytes } from "../support/nodes.js";
+import { CoreError, createClient, Rejection } from "../../src/index.ts";
+import { decodeEnvelope } from "../../src/protocol/envelope.ts";
+import { maxResults } from "../../src/protocol/pending-commands.ts";
+import { RetryTimers } from "../../src/protocol/retry-timers.ts";
+import { openSession } from "../../src/protocol/session.ts";
+import { unwrapResult } from "../../src/replication/apply-result.ts";
+import { SessionTable } from "../../src/replication/session-table.ts";
+import { counter, counterClient } from "../support/counter.ts";
+import { bytes } from "../support/nodes.ts";
 
 const expectError = (promise: Promise<unknown>): Promise<unknown> =>
   promise.then(

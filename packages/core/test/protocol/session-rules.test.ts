@@ -1,18 +1,18 @@
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { CoreError, defineStateMachine, Rejection } from "../../src/index.js";
+import { CoreError, defineStateMachine, Rejection } from "../../src/index.ts";
 import {
   decodeEnvelope,
   decodeWithdrawal,
   type SessionCommand,
-} from "../../src/protocol/envelope.js";
-import { maxResults } from "../../src/protocol/pending-commands.js";
-import { RetryTimers } from "../../src/protocol/retry-timers.js";
-import { ClientSession } from "../../src/protocol/session.js";
-import type { SessionCallOptions } from "../../src/protocol/session-call.js";
-import { unwrapResult } from "../../src/replication/apply-result.js";
-import { SessionTable } from "../../src/replication/session-table.js";
-import { bytes, text } from "../support/nodes.js";
+} from "../../src/protocol/envelope.ts";
+import { maxResults } from "../../src/protocol/pending-commands.ts";
+import { RetryTimers } from "../../src/protocol/retry-timers.ts";
+import { ClientSession } from "../../src/protocol/session.ts";
+import type { SessionCallOptions } from "../../src/protocol/session-call.ts";
+import { unwrapResult } from "../../src/replication/apply-result.ts";
+import { SessionTable } from "../../src/replication/session-table.ts";
+import { bytes, text } from "../support/nodes.ts";
 
 const lost = new CoreError("OCTOPII_UNAVAILABLE", "Connection lost.", { outcome: "unknown" });
 const refused = new CoreError("OCTOPII_UNAVAILABLE", "Needs newer code.");

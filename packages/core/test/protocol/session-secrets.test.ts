@@ -1,9 +1,9 @@
 import { getSystem, members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient, defineStateMachine } from "../../src/index.js";
-import { encodePurge } from "../../src/protocol/envelope.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
-import { adminIdentity } from "../support/nodes.js";
+import { createClient, defineStateMachine } from "../../src/index.ts";
+import { encodePurge } from "../../src/protocol/envelope.ts";
+import { proposeMethod } from "../../src/protocol/methods.ts";
+import { adminIdentity } from "../support/nodes.ts";
 
 const vault = defineStateMachine({
   name: "vault",

@@ -7,11 +7,11 @@ import {
   type NodeOptions,
   type Session,
   type StateMachine,
-} from "../../src/index.js";
-import { encodeOpen } from "../../src/protocol/envelope.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
-import { bytes, createTestNode, text } from "../support/nodes.js";
-import { encodeSessionCommand } from "../support/session-command.js";
+} from "../../src/index.ts";
+import { encodeOpen } from "../../src/protocol/envelope.ts";
+import { proposeMethod } from "../../src/protocol/methods.ts";
+import { bytes, createTestNode, text } from "../support/nodes.ts";
+import { encodeSessionCommand } from "../support/session-command.ts";
 
 /** Creates a state machine that appends every command, so that duplicates are visible. */
 function journal(): StateMachine & { readonly lines: string[] } {

@@ -8,8 +8,8 @@ import {
   keyValueStore,
   type Node,
   type StateMachine,
-} from "../../src/index.js";
-import { createIdentity, createJoiningNode, createRecordingLogger } from "../support/nodes.js";
+} from "../../src/index.ts";
+import { createIdentity, createJoiningNode, createRecordingLogger } from "../support/nodes.ts";
 
 const maxEntryBytes = 100_000;
 /** A command that starts with the envelope's magic bytes, so it has to be escaped. */

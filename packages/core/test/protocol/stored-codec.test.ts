@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { createStoredCodec } from "../../src/protocol/stored-codec.js";
+import { createStoredCodec } from "../../src/protocol/stored-codec.ts";
 
 const codec = createStoredCodec();
 

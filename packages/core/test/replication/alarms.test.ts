@@ -1,6 +1,6 @@
 import { noopLogger } from "@octopii/common";
 import { expect, it } from "vitest";
-import { Alarms } from "../../src/replication/alarms.js";
+import { Alarms } from "../../src/replication/alarms.ts";
 
 it("reports and logs each change of an alarm once", () => {
   const seen: string[] = [];

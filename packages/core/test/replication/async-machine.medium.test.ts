@@ -1,10 +1,10 @@
 import { createCluster, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { type NodeOptions, Rejection, type StateMachine } from "../../src/index.js";
-import { MachineLock } from "../../src/replication/machine-lock.js";
-import { counter } from "../support/counter.js";
-import { bytes, text } from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+import { type NodeOptions, Rejection, type StateMachine } from "../../src/index.ts";
+import { MachineLock } from "../../src/replication/machine-lock.ts";
+import { counter } from "../support/counter.ts";
+import { bytes, text } from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 type Sleep = (ms: number) => Promise<void>;
 

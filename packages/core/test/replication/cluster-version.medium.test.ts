@@ -7,11 +7,11 @@ import {
   type TestCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient, Rejection, restoreBackup, type StateMachine } from "../../src/index.js";
-import type { EmbeddedNode } from "../../src/internal.js";
-import { encodeOpen } from "../../src/protocol/envelope.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
-import { encodeSessionCommand } from "../support/session-command.js";
+import { createClient, Rejection, restoreBackup, type StateMachine } from "../../src/index.ts";
+import type { EmbeddedNode } from "../../src/internal.ts";
+import { encodeOpen } from "../../src/protocol/envelope.ts";
+import { proposeMethod } from "../../src/protocol/methods.ts";
+import { encodeSessionCommand } from "../support/session-command.ts";
 
 // Versions 1 and 2 apply a rejection differently, so a total shows which one a replica has used.
 const older = { maxClusterVersion: 1 };

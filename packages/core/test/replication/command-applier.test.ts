@@ -1,13 +1,13 @@
 import { AddressBook } from "@octopii/raft-server/internal";
 import { expect, it } from "vitest";
-import { encodePlain, encodeRevoke } from "../../src/protocol/envelope.js";
+import { encodePlain, encodeRevoke } from "../../src/protocol/envelope.ts";
 import {
   type ApplyWork,
   CommandApplier,
   emptyResult,
-} from "../../src/replication/command-applier.js";
-import type { Damage } from "../../src/replication/damage.js";
-import { OwnState } from "../../src/replication/snapshot-layout.js";
+} from "../../src/replication/command-applier.ts";
+import type { Damage } from "../../src/replication/damage.ts";
+import { OwnState } from "../../src/replication/snapshot-layout.ts";
 
 it("applies a revocation, but no command, after it has halted", async () => {
   const machine = {

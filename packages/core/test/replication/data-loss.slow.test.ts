@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore, type NodeEvent } from "../../src/index.js";
-import { bytes, text } from "../support/nodes.js";
+import { keyValueClient, keyValueStore, type NodeEvent } from "../../src/index.ts";
+import { bytes, text } from "../support/nodes.ts";
 
 /**
  * Starts three nodes. The leader and `damaged` commit `count` keys while `lagging` is down. Then

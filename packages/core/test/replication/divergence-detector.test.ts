@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { Alarms } from "../../src/replication/alarms.js";
+import { Alarms } from "../../src/replication/alarms.ts";
 import {
   DivergenceDetector,
   type ReplicaHashes,
-} from "../../src/replication/divergence/divergence-detector.js";
+} from "../../src/replication/divergence/divergence-detector.ts";
 
 const ignore = () => undefined;
 const logger = { trace: ignore, debug: ignore, info: ignore, warn: ignore, error: ignore };

@@ -13,10 +13,10 @@ import {
   Rejection,
   recoverCluster,
   type StateMachine,
-} from "../../src/index.js";
-import { type Counter, counter } from "../support/counter.js";
-import { bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+} from "../../src/index.ts";
+import { type Counter, counter } from "../support/counter.ts";
+import { bytes, createIdentity, createTestNode, text } from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 const detectionMs = 3_000;
 const compacting = { trailingEntries: 0 };

@@ -1,9 +1,9 @@
 import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createNetworkFaults } from "../../src/index.js";
-import type { NetworkFaults } from "../../src/network/network-faults.js";
-import type { LogEntry } from "../../src/replication/log-entries.js";
-import { bytes, text } from "../support/nodes.js";
+import { createNetworkFaults } from "../../src/index.ts";
+import type { NetworkFaults } from "../../src/network/network-faults.ts";
+import type { LogEntry } from "../../src/replication/log-entries.ts";
+import { bytes, text } from "../support/nodes.ts";
 
 const getCommands = (entries: readonly LogEntry[]) =>
   entries.filter(({ kind }) => kind === "command").map(({ command }) => text(command));

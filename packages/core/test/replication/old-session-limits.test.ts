@@ -1,7 +1,7 @@
 import { ChunkReader } from "@octopii/common";
 import { expect, it } from "vitest";
-import { decodeEnvelope, encodeRandomOpen, isOldBase } from "../../src/protocol/envelope.js";
-import { maxResultBytes, SessionTable } from "../../src/replication/session-table.js";
+import { decodeEnvelope, encodeRandomOpen, isOldBase } from "../../src/protocol/envelope.ts";
+import { maxResultBytes, SessionTable } from "../../src/replication/session-table.ts";
 
 /** Returns "applied", or the reason why the command was not applied. */
 function send(table: SessionTable, session: number, sequence: number, bytes = 0, lowest = 1) {

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import type { StateMachine } from "../../src/index.js";
+import type { StateMachine } from "../../src/index.ts";
 
 const empty = new Uint8Array(0);
 

@@ -6,10 +6,10 @@ import {
   type NodeOptions,
   recoverCluster,
   type StateMachine,
-} from "../../src/index.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
-import { bytes, text } from "../support/nodes.js";
-import { encodeSessionCommand } from "../support/session-command.js";
+} from "../../src/index.ts";
+import { proposeMethod } from "../../src/protocol/methods.ts";
+import { bytes, text } from "../support/nodes.ts";
+import { encodeSessionCommand } from "../support/session-command.ts";
 
 /** A list of commands on a disk that survives crashes, with counters for the current run. */
 class Disk {

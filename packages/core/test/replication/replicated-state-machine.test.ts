@@ -1,12 +1,12 @@
 import { AddressBook } from "@octopii/raft-server/internal";
 import { expect, it } from "vitest";
-import type { StateMachine } from "../../src/index.js";
-import { encodeSkip } from "../../src/protocol/envelope.js";
-import { ResultHashes } from "../../src/replication/divergence/result-hashes.js";
-import { adaptForRaft } from "../../src/replication/raft-adapter.js";
-import { ReplicatedStateMachine } from "../../src/replication/replicated-state-machine.js";
-import { SessionTable } from "../../src/replication/session-table.js";
-import { SkippedEntries } from "../../src/replication/skipped-entries.js";
+import type { StateMachine } from "../../src/index.ts";
+import { encodeSkip } from "../../src/protocol/envelope.ts";
+import { ResultHashes } from "../../src/replication/divergence/result-hashes.ts";
+import { adaptForRaft } from "../../src/replication/raft-adapter.ts";
+import { ReplicatedStateMachine } from "../../src/replication/replicated-state-machine.ts";
+import { SessionTable } from "../../src/replication/session-table.ts";
+import { SkippedEntries } from "../../src/replication/skipped-entries.ts";
 
 /**
  * Creates a snapshot with three application chunks, and counts how often its iterator is closed.

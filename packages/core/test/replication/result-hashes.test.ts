@@ -1,6 +1,6 @@
 import { ChunkReader } from "@octopii/common";
 import { expect, it } from "vitest";
-import { ResultHashes } from "../../src/replication/divergence/result-hashes.js";
+import { ResultHashes } from "../../src/replication/divergence/result-hashes.ts";
 
 function add(hashes: ResultHashes, commands: number): ResultHashes {
   for (let i = 0; i < commands; i++)

@@ -6,10 +6,10 @@ import {
   encodeOpen,
   encodePlain,
   encodeRandomOpen,
-} from "../../src/protocol/envelope.js";
-import { maxResults } from "../../src/protocol/pending-commands.js";
-import { maxResultBytes, maxSessions, SessionTable } from "../../src/replication/session-table.js";
-import { encodeSessionCommand } from "../support/session-command.js";
+} from "../../src/protocol/envelope.ts";
+import { maxResults } from "../../src/protocol/pending-commands.ts";
+import { maxResultBytes, maxSessions, SessionTable } from "../../src/replication/session-table.ts";
+import { encodeSessionCommand } from "../support/session-command.ts";
 
 const command = (session: number, sequence: number, lowestPendingSequence = 0) =>
   ({

@@ -5,11 +5,11 @@ import {
   type TestCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createClient, type Node, type StateMachine } from "../../src/index.js";
-import { encodeSkip } from "../../src/protocol/envelope.js";
-import { proposeMethod, statusMethod } from "../../src/protocol/methods.js";
-import { bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+import { createClient, type Node, type StateMachine } from "../../src/index.ts";
+import { encodeSkip } from "../../src/protocol/envelope.ts";
+import { proposeMethod, statusMethod } from "../../src/protocol/methods.ts";
+import { bytes, createIdentity, createTestNode, text } from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 const decode = (value: Uint8Array): string => text(value) ?? "";
 

@@ -1,8 +1,8 @@
 import { members, startCluster, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { type AdminRequest, findAdminRequestError } from "../../src/protocol/admin-request.js";
-import { adminIdentity, bytes, createJoiningNode, createTestNode, text } from "../support/nodes.js";
+import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import { type AdminRequest, findAdminRequestError } from "../../src/protocol/admin-request.ts";
+import { adminIdentity, bytes, createJoiningNode, createTestNode, text } from "../support/nodes.ts";
 
 const addresses = members.map(({ address }) => address);
 const listRoles = (node: Node): string[] =>

@@ -7,20 +7,20 @@ import {
   type TestCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { toRpcError } from "../../src/client/index.js";
+import { toRpcError } from "../../src/client/index.ts";
 import {
   createClient,
   keyValueClient,
   keyValueStore,
   type Node,
   type Session,
-} from "../../src/index.js";
-import type { EmbeddedNode } from "../../src/internal.js";
-import { adminMethod } from "../../src/protocol/admin-request.js";
-import { queryMethod } from "../../src/protocol/methods.js";
-import { counter, counterClient } from "../support/counter.js";
-import { bytes, text } from "../support/nodes.js";
-import { captureError } from "../support/promises.js";
+} from "../../src/index.ts";
+import type { EmbeddedNode } from "../../src/internal.ts";
+import { adminMethod } from "../../src/protocol/admin-request.ts";
+import { queryMethod } from "../../src/protocol/methods.ts";
+import { counter, counterClient } from "../support/counter.ts";
+import { bytes, text } from "../support/nodes.ts";
+import { captureError } from "../support/promises.ts";
 
 /** Opens enough sessions to fill the forwarder. The function returns each in turn. */
 async function openCounters(node: Node) {

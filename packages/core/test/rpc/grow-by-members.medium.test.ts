@@ -1,6 +1,6 @@
 import { createCluster, getAddress } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { keyValueClient, keyValueStore } from "../../src/index.js";
+import { keyValueClient, keyValueStore } from "../../src/index.ts";
 
 const members = [1, 2, 3].map((id) => ({ id, address: getAddress(id) }));
 

@@ -1,8 +1,8 @@
 import { createRpc } from "@octopii/rpc";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { keyValueStore } from "../../src/index.js";
-import { leaderMethod, maxLeaderPollMs } from "../../src/protocol/methods.js";
+import { keyValueStore } from "../../src/index.ts";
+import { leaderMethod, maxLeaderPollMs } from "../../src/protocol/methods.ts";
 
 /** Connects to a follower, and polls it for a term that never comes. */
 async function setUp(isAuthorized = true) {

@@ -10,9 +10,9 @@ import {
 } from "@octopii/rpc";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { toRpcError } from "../../src/client/index.js";
-import { CoreError, createClient, keyValueStore, type Node, Rejection } from "../../src/index.js";
-import { getOutcome } from "../support/promises.js";
+import { toRpcError } from "../../src/client/index.ts";
+import { CoreError, createClient, keyValueStore, type Node, Rejection } from "../../src/index.ts";
+import { getOutcome } from "../support/promises.ts";
 
 const outage = new CoreError("OCTOPII_UNAVAILABLE", "No leader.");
 const errors = {

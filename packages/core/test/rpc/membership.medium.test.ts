@@ -5,14 +5,14 @@ import {
   type TestCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
+import { keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
 import {
   bytes,
   createIdentity,
   createJoiningNode,
   createTestNode,
   text,
-} from "../support/nodes.js";
+} from "../support/nodes.ts";
 
 const snapshots = { snapshotThreshold: 5, trailingEntries: 2 };
 

@@ -1,10 +1,10 @@
 import { noopLogger } from "@octopii/common";
 import { createRouter, type RpcContext } from "@octopii/rpc";
 import { expect, it, vi } from "vitest";
-import { Permissions } from "../../src/permissions/permissions.js";
-import { createNodeRouter } from "../../src/rpc/node-router.js";
-import { ServiceRegistry } from "../../src/rpc/service-registry.js";
-import { bytesOneWay } from "../support/bytes-method.js";
+import { Permissions } from "../../src/permissions/permissions.ts";
+import { createNodeRouter } from "../../src/rpc/node-router.ts";
+import { ServiceRegistry } from "../../src/rpc/service-registry.ts";
+import { bytesOneWay } from "../support/bytes-method.ts";
 
 it("drops an internal report from a non-member without an error", () => {
   const permissions = new Permissions({ dependencies: { logger: noopLogger } } as never);

@@ -1,6 +1,6 @@
 import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { type ClientOptions, createClient, type NodeOptions } from "../../src/index.js";
+import { type ClientOptions, createClient, type NodeOptions } from "../../src/index.ts";
 
 const everyAddress = members.map(({ address }) => address);
 const request = new Uint8Array(1);

@@ -1,6 +1,6 @@
 import type { RpcContext } from "@octopii/rpc";
 import { expect, it } from "vitest";
-import { QueryRunner } from "../../src/rpc/query-runner.js";
+import { QueryRunner } from "../../src/rpc/query-runner.ts";
 
 it("spreads slow queries over turns, and drops those that were cancelled", async () => {
   let now = 0;

@@ -7,12 +7,12 @@ import {
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.js";
-import { adminMethod } from "../../src/protocol/admin-request.js";
-import { encodeRevoke } from "../../src/protocol/envelope.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
-import { encodeForwarded } from "../../src/rpc/forwarder.js";
-import { bytes } from "../support/nodes.js";
+import { createClient, keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.ts";
+import { adminMethod } from "../../src/protocol/admin-request.ts";
+import { encodeRevoke } from "../../src/protocol/envelope.ts";
+import { proposeMethod } from "../../src/protocol/methods.ts";
+import { encodeForwarded } from "../../src/rpc/forwarder.ts";
+import { bytes } from "../support/nodes.ts";
 
 const address = (id: number): string => `n${id}:7000`;
 const asClient = (name: string, role: string, serialNumber: string) =>

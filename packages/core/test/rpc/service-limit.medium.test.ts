@@ -1,7 +1,7 @@
 import { defineService, serverStream } from "@octopii/rpc";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createServiceLimit } from "../../src/rpc/create-service-limit.js";
+import { createServiceLimit } from "../../src/rpc/create-service-limit.ts";
 
 const echo = (bytes: Uint8Array) => bytes;
 const feed = defineService("feed", { follow: serverStream<void, number>({ cancelOnClose: true }) });

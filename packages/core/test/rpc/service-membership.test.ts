@@ -9,8 +9,8 @@ import {
 } from "@octopii/rpc";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { keyValueStore, type Node, type NodeDependencies } from "../../src/index.js";
-import { getOutcome } from "../support/promises.js";
+import { keyValueStore, type Node, type NodeDependencies } from "../../src/index.ts";
+import { getOutcome } from "../support/promises.ts";
 
 const app = defineService("app", { ping: unary() });
 const feeds = defineService("feeds", {

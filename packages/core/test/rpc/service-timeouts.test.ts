@@ -7,7 +7,7 @@ import {
 } from "@octopii/rpc";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createClient, keyValueStore, type Node } from "../../src/index.js";
+import { createClient, keyValueStore, type Node } from "../../src/index.ts";
 
 const app = defineService("app", { get: unary<void>(), watch: serverStream<void, void>() });
 

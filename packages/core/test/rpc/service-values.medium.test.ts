@@ -18,7 +18,7 @@ import {
 } from "@octopii/test-helpers/node-values";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished } from "vitest";
-import { connect, createNode, keyValueStore, type Node } from "../../src/index.js";
+import { connect, createNode, keyValueStore, type Node } from "../../src/index.ts";
 
 const raw = { request: bytesCodec, response: bytesCodec };
 const files = defineService("files", {

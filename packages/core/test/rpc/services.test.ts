@@ -13,10 +13,10 @@ import {
 } from "@octopii/rpc";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { keyValueStore, type Node, type NodeDependencies } from "../../src/index.js";
-import { bytesMethod } from "../support/bytes-method.js";
-import { bytes } from "../support/nodes.js";
-import { getOutcome } from "../support/promises.js";
+import { keyValueStore, type Node, type NodeDependencies } from "../../src/index.ts";
+import { bytesMethod } from "../support/bytes-method.ts";
+import { bytes } from "../support/nodes.ts";
+import { getOutcome } from "../support/promises.ts";
 
 const app = defineService("app", {
   greet: unary<string, string>(),

@@ -2,7 +2,7 @@ import type { FileSystem } from "@octopii/interfaces";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { expect, it } from "vitest";
-import { keyValueStore, recoverCluster, restoreBackup } from "../../src/index.js";
+import { keyValueStore, recoverCluster, restoreBackup } from "../../src/index.ts";
 
 const photo = Buffer.alloc(2_000_000, "photo");
 

@@ -6,9 +6,9 @@ import { createCluster, members } from "@octopii/test-helpers/simulated-cluster"
 import { withWrites } from "@octopii/test-helpers/writes";
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { createClient, keyValueStore, restoreBackup } from "../../src/index.js";
-import { encodeManifest } from "../../src/storage/backup/backup-format.js";
-import { adminIdentity, createTestNode } from "../support/nodes.js";
+import { createClient, keyValueStore, restoreBackup } from "../../src/index.ts";
+import { encodeManifest } from "../../src/storage/backup/backup-format.ts";
+import { adminIdentity, createTestNode } from "../support/nodes.ts";
 
 async function start(cluster = withWrites(createCluster(keyValueStore))) {
   const { world, run } = cluster;

@@ -6,7 +6,7 @@ import {
 } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.js";
+import { createClient, keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.ts";
 
 const dataBytes = 400_000;
 const minFreeBytes = 2_000_000;

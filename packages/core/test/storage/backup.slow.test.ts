@@ -10,11 +10,11 @@ import {
   type NodeOptions,
   restoreBackup,
   verifyBackup,
-} from "../../src/index.js";
-import type { BackupProgress } from "../../src/internal.js";
-import { proposeMethod } from "../../src/protocol/methods.js";
-import { adminIdentity, bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
-import { encodeSessionCommand } from "../support/session-command.js";
+} from "../../src/index.ts";
+import type { BackupProgress } from "../../src/internal.ts";
+import { proposeMethod } from "../../src/protocol/methods.ts";
+import { adminIdentity, bytes, createIdentity, createTestNode, text } from "../support/nodes.ts";
+import { encodeSessionCommand } from "../support/session-command.ts";
 
 const invalid = { code: "OCTOPII_CORE_BACKUP_INVALID" };
 const getMembers = (ids: number[], prefix: string) =>

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { createNode } from "../../src/index.js";
+import { createNode } from "../../src/index.ts";
 
 it("commits writes and starts segments while the thread pool is blocked", async ({ skip }) => {
   skip(process.platform === "win32", "Windows uses no file thread");

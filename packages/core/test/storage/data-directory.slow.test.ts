@@ -15,8 +15,8 @@ import {
   keyValueStore,
   type Node,
   type NodeEvent,
-} from "../../src/index.js";
-import { createIdentity, createTestNode } from "../support/nodes.js";
+} from "../../src/index.ts";
+import { createIdentity, createTestNode } from "../support/nodes.ts";
 
 const address = "n1:7000";
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -6,7 +6,7 @@ import {
 } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { keyValueStore } from "../../src/index.js";
+import { keyValueStore } from "../../src/index.ts";
 
 /**
  * By default a sweep has one seed with `shortWrites` writes; `pnpm test:long` runs them all.

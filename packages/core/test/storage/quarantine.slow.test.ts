@@ -2,8 +2,8 @@ import { createCluster, members } from "@octopii/test-helpers/simulated-cluster"
 import { withWrites } from "@octopii/test-helpers/writes";
 import { repairWalrus } from "@octopii/walrus/tools";
 import { describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore, recoverCluster } from "../../src/index.js";
-import { bytes, createIdentity, createTestNode } from "../support/nodes.js";
+import { keyValueClient, keyValueStore, recoverCluster } from "../../src/index.ts";
+import { bytes, createIdentity, createTestNode } from "../support/nodes.ts";
 
 type Image = Map<string, Uint8Array>;
 const options = { snapshotThreshold: 10, trailingEntries: 2, tuning: { logSegmentBytes: 16_384 } };

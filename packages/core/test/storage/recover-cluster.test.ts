@@ -9,14 +9,14 @@ import {
   type Node,
   type NodeOptions,
   recoverCluster,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 import {
   bytes,
   createJoiningNode,
   createRecordingLogger,
   createTestNode,
   text,
-} from "../support/nodes.js";
+} from "../support/nodes.ts";
 
 const getOptions = (id: number): NodeOptions => ({
   id,

@@ -14,9 +14,9 @@ import {
   type Node,
   type RecoveryInfo,
   recoverCluster,
-} from "../../src/index.js";
-import type { EmbeddedNode } from "../../src/internal.js";
-import { bytes, createTestNode } from "../support/nodes.js";
+} from "../../src/index.ts";
+import type { EmbeddedNode } from "../../src/internal.ts";
+import { bytes, createTestNode } from "../support/nodes.ts";
 
 beforeAll(() => prepareWalrus());
 

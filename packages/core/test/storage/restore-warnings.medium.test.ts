@@ -1,8 +1,8 @@
 import { concatBytes } from "@octopii/common";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { createNode, keyValueStore, type Node, restoreBackup } from "../../src/index.js";
-import { createIdentity, createRecordingLogger } from "../support/nodes.js";
+import { createNode, keyValueStore, type Node, restoreBackup } from "../../src/index.ts";
+import { createIdentity, createRecordingLogger } from "../support/nodes.ts";
 
 const members = [5, 4, 3, 2, 1].map((id) => ({ id, address: `r${id}:7000` }));
 

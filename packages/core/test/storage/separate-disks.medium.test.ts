@@ -1,7 +1,7 @@
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore } from "../../src/index.js";
+import { keyValueClient, keyValueStore } from "../../src/index.ts";
 
 const fail = (code: string) => Promise.reject(Object.assign(new Error(code), { code }));
 const isSegment = (path: string) => /^\/data\/log\/.*\.wal$/.test(path);

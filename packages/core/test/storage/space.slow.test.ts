@@ -1,8 +1,8 @@
 import { members, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import type { World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { adminIdentity, createJoiningNode } from "../support/nodes.js";
+import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.ts";
+import { adminIdentity, createJoiningNode } from "../support/nodes.ts";
 
 const mib = 1024 * 1024;
 const value = new Uint8Array(100_000);

@@ -5,7 +5,7 @@ import {
   keyValueStore,
   type NodeDependencies,
   type NodeOptions,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 export const kibibyte = 1_024;
 

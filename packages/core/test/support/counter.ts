@@ -3,9 +3,9 @@ import {
   type CallOptions,
   Rejection,
   type Replicated,
-} from "../../src/index.js";
-import type { Restorable } from "../../src/types/state-machine.js";
-import { bytes, text } from "./nodes.js";
+} from "../../src/index.ts";
+import type { Restorable } from "../../src/types/state-machine.ts";
+import { bytes, text } from "./nodes.ts";
 
 /** A replicated integer. */
 export interface Counter extends Restorable {

@@ -10,11 +10,11 @@ import type { TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
 import { createQuicTransport, loadNativeEngine } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { onTestFinished } from "vitest";
-import { steadyTime } from "../../../internal/transport-common/test/support/stalls.js";
+import { steadyTime } from "../../../internal/transport-common/test/support/stalls.ts";
 import {
   DualTransport,
   type DualTransportDependencies,
-} from "../../src/network/transport/dual-transport.js";
+} from "../../src/network/transport/dual-transport.ts";
 
 const cluster = "reef";
 export const authority: IssuedCertificate = await createAuthority({ cluster });

@@ -13,8 +13,8 @@ import {
   type NodeEvent,
   type NodeOptions,
   type StateMachine,
-} from "../../src/index.js";
-import type { KeyValueStore } from "../../src/machines/key-value/key-value-store.js";
+} from "../../src/index.ts";
+import type { KeyValueStore } from "../../src/machines/key-value/key-value-store.ts";
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const text = (value: Uint8Array | null): string | null =>

@@ -10,8 +10,8 @@ import {
   type NodeOptions,
   recoverCluster,
   restoreBackup,
-} from "../../src/index.js";
-import { bytes, createIdentity, text } from "./nodes.js";
+} from "../../src/index.ts";
+import { bytes, createIdentity, text } from "./nodes.ts";
 
 const service = "octopii.ns.svc";
 const getIp = (id: number): string => `10.0.0.${id}`;

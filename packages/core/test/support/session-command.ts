@@ -3,7 +3,7 @@ import {
   type SessionCommand,
   type SessionHeader,
   writeSessionHeader,
-} from "../../src/protocol/envelope.js";
+} from "../../src/protocol/envelope.ts";
 
 /** @param fields - Without a position, the command has no order. */
 export function encodeSessionCommand(

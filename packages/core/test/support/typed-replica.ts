@@ -1,12 +1,12 @@
 import { Readable } from "node:stream";
 import { defaultMaxEntryBytes, noopLogger } from "@octopii/common";
-import { defineStateMachine } from "../../src/machines/typed/define-state-machine.js";
+import { defineStateMachine } from "../../src/machines/typed/define-state-machine.ts";
 import {
   type ExecutorHooks,
   type ExecutorHost,
   getExecutorHooks,
-} from "../../src/types/executor-hooks.js";
-import type { Restorable, SnapshotView } from "../../src/types/state-machine.js";
+} from "../../src/types/executor-hooks.ts";
+import type { Restorable, SnapshotView } from "../../src/types/state-machine.ts";
 
 export const readChunks = (machine: Restorable): Iterable<Uint8Array> =>
   (machine.snapshot() as SnapshotView).chunks as Iterable<Uint8Array>;

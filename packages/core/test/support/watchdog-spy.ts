@@ -1,6 +1,6 @@
 import { runContained } from "@octopii/common";
 import { vi } from "vitest";
-import { defineStateMachine } from "../../src/index.js";
+import { defineStateMachine } from "../../src/index.ts";
 
 /**
  * Returns a node's dependency `runContained` as `watchdog`, and whether the caller runs under it.

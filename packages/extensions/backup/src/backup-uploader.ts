@@ -1,6 +1,6 @@
 import { onAbort, sleep } from "@octopii/common";
 import type { BackedUpNode, BackupMoment } from "@octopii/core/internal";
-import type { AppliedMoments } from "./applied-moments.js";
+import type { AppliedMoments } from "./applied-moments.ts";
 import {
   type BackupHead,
   createHead,
@@ -8,7 +8,7 @@ import {
   encodeHead,
   fingerprintKey,
   getEnd,
-} from "./backup-head.js";
+} from "./backup-head.ts";
 import {
   encodeLog,
   findUnknownHistories,
@@ -17,18 +17,18 @@ import {
   putHistory,
   readHead,
   StoredObjects,
-} from "./backup-objects.js";
-import { FileUploader } from "./file-uploader.js";
-import { DestinationError } from "./limit-operations.js";
-import { createLink, getTag } from "./links.js";
-import { openDestination } from "./open-destination.js";
-import type { BackupConfig } from "./options.js";
-import { findCopiedSnapshots, pruneBackup } from "./prune-backup.js";
-import { isRestorable } from "./read-outline.js";
-import { maxRetryDelayMs } from "./request-gate.js";
-import type { SnapshotTaker } from "./snapshot-taker.js";
-import type { BackupDestination } from "./types.js";
-import { readObjectEntries, type SnapshotParts, uploadParts } from "./upload-parts.js";
+} from "./backup-objects.ts";
+import { FileUploader } from "./file-uploader.ts";
+import { DestinationError } from "./limit-operations.ts";
+import { createLink, getTag } from "./links.ts";
+import { openDestination } from "./open-destination.ts";
+import type { BackupConfig } from "./options.ts";
+import { findCopiedSnapshots, pruneBackup } from "./prune-backup.ts";
+import { isRestorable } from "./read-outline.ts";
+import { maxRetryDelayMs } from "./request-gate.ts";
+import type { SnapshotTaker } from "./snapshot-taker.ts";
+import type { BackupDestination } from "./types.ts";
+import { readObjectEntries, type SnapshotParts, uploadParts } from "./upload-parts.ts";
 import {
   chooseSnapshot,
   chooseStep,
@@ -36,7 +36,7 @@ import {
   judgeHead,
   type Owning,
   type UploaderState,
-} from "./upload-rules.js";
+} from "./upload-rules.ts";
 
 const stepMs = 100;
 /** How often the destination is checked for lost objects, and pruned. */

@@ -1,11 +1,11 @@
 import type { BackupExtension } from "@octopii/core/internal";
 import { RaftServerError } from "@octopii/raft-server";
-import { listHistories } from "./backup-objects.js";
-import { unreadableError } from "./list-backups.js";
-import { NodeBackup } from "./node-backup.js";
-import { describeDestination, openDestination } from "./open-destination.js";
-import { resolveBackupOptions } from "./options.js";
-import { streamHistory } from "./stream-history.js";
+import { listHistories } from "./backup-objects.ts";
+import { unreadableError } from "./list-backups.ts";
+import { NodeBackup } from "./node-backup.ts";
+import { describeDestination, openDestination } from "./open-destination.ts";
+import { resolveBackupOptions } from "./options.ts";
+import { streamHistory } from "./stream-history.ts";
 
 /**
  * Implements the option `backup` of a node. Pass it to `createNode` of `@octopii/core`, beside the

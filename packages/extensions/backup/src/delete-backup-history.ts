@@ -1,11 +1,11 @@
 import { getErrorMessage } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import type { StorageDependencies } from "@octopii/core/internal";
-import { listHistories } from "./backup-objects.js";
-import { describeDestination, openDestination } from "./open-destination.js";
-import { checkSource } from "./options.js";
-import { deleteObjects } from "./run-concurrently.js";
-import type { BackupDestination, BackupSource } from "./types.js";
+import { listHistories } from "./backup-objects.ts";
+import { describeDestination, openDestination } from "./open-destination.ts";
+import { checkSource } from "./options.ts";
+import { deleteObjects } from "./run-concurrently.ts";
+import type { BackupDestination, BackupSource } from "./types.ts";
 
 /**
  * Deletes an earlier history of a continuous backup. Needs no key, and can be repeated after a

@@ -1,8 +1,8 @@
 import { getErrorMessage } from "@octopii/common";
 import { encodeFiles, type FileRecord, LostFileError, splitFile } from "@octopii/core/internal";
-import type { StoredObjects } from "./backup-objects.js";
-import { countParts, filePartBytes, findIncomplete, getFileName } from "./file-objects.js";
-import { DestinationError } from "./limit-operations.js";
+import type { StoredObjects } from "./backup-objects.ts";
+import { countParts, filePartBytes, findIncomplete, getFileName } from "./file-objects.ts";
+import { DestinationError } from "./limit-operations.ts";
 
 const maxPartsAhead = 32;
 const maxBytesAhead = 7 * filePartBytes;

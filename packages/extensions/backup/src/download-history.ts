@@ -1,7 +1,7 @@
 import { concatBytes } from "@octopii/common";
 import { type Client, CoreError } from "@octopii/core";
 import { historyMethod, type StorageDependencies } from "@octopii/core/internal";
-import { openDestination } from "./open-destination.js";
+import { openDestination } from "./open-destination.ts";
 
 /** Keeps a name from the network inside the directory. */
 const objectName = /^\d+\/(parts|snapshots|log)\/\d{16}[\w.-]*$/;

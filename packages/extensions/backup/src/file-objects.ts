@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
 import { readU32, readU64, writeU32, writeU64 } from "@octopii/common";
 import { type FileContent, getStageIndex } from "@octopii/core/internal";
-import type { PrunedBase, StoredObjects } from "./backup-objects.js";
-import { deleteObjects } from "./run-concurrently.js";
+import type { PrunedBase, StoredObjects } from "./backup-objects.ts";
+import { deleteObjects } from "./run-concurrently.ts";
 
 // The objects that hold a history's replicated files. An ID is the index of the entry that staged
 // the file, and a random tag, so it reveals neither a name nor a checksum.

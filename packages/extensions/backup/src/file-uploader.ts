@@ -13,17 +13,17 @@ import {
   getStageIndex,
   splitFile,
 } from "@octopii/core/internal";
-import type { StoredObjects } from "./backup-objects.js";
+import type { StoredObjects } from "./backup-objects.ts";
 import {
   countParts,
   filePartBytes,
   findIncomplete,
   getFileName,
   listParts,
-} from "./file-objects.js";
-import { DestinationError } from "./limit-operations.js";
-import { maxRequests, maxRetryDelayMs } from "./request-gate.js";
-import { runConcurrently } from "./run-concurrently.js";
+} from "./file-objects.ts";
+import { DestinationError } from "./limit-operations.ts";
+import { maxRequests, maxRetryDelayMs } from "./request-gate.ts";
+import { runConcurrently } from "./run-concurrently.ts";
 
 /** Requests for small files mostly wait, so many run at once. Larger ones are limited by memory. */
 const maxSmallBytes = 256 * 1024;

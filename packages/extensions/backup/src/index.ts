@@ -6,15 +6,15 @@
  */
 
 export type { BackupMoment } from "@octopii/core/internal";
-export { continuousBackup } from "./continuous-backup.js";
-export { deleteBackupHistory } from "./delete-backup-history.js";
-export { downloadHistory } from "./download-history.js";
-export { listBackups } from "./list-backups.js";
-export { type ReplayInfo, replayBackup } from "./replay-backup.js";
+export { continuousBackup } from "./continuous-backup.ts";
+export { deleteBackupHistory } from "./delete-backup-history.ts";
+export { downloadHistory } from "./download-history.ts";
+export { listBackups } from "./list-backups.ts";
+export { type ReplayInfo, replayBackup } from "./replay-backup.ts";
 export type {
   BackupDestination,
   BackupHistory,
   BackupSource,
   ContinuousBackupOptions,
   ReplayOptions,
-} from "./types.js";
+} from "./types.ts";

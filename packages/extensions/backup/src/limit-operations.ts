@@ -8,8 +8,8 @@ import {
   sleep,
 } from "@octopii/common";
 import type { Scheduler, Timer } from "@octopii/interfaces";
-import { OutageError, RequestGate, type RequestKind } from "./request-gate.js";
-import type { BackupDestination } from "./types.js";
+import { OutageError, RequestGate, type RequestKind } from "./request-gate.ts";
+import type { BackupDestination } from "./types.ts";
 
 /** How long a request may make no progress. A slow transfer may take longer. */
 const idleTimeoutMs = 60_000;

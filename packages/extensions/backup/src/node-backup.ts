@@ -1,12 +1,12 @@
 import { getErrorMessage, sleep } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import type { BackedUpNode, RunningBackup } from "@octopii/core/internal";
-import { AppliedMoments } from "./applied-moments.js";
-import { BackupUploader } from "./backup-uploader.js";
-import { describeDestination } from "./open-destination.js";
-import type { BackupConfig } from "./options.js";
-import { SnapshotTaker } from "./snapshot-taker.js";
-import { hasGap } from "./upload-rules.js";
+import { AppliedMoments } from "./applied-moments.ts";
+import { BackupUploader } from "./backup-uploader.ts";
+import { describeDestination } from "./open-destination.ts";
+import type { BackupConfig } from "./options.ts";
+import { SnapshotTaker } from "./snapshot-taker.ts";
+import { hasGap } from "./upload-rules.ts";
 
 /** The precision of a restore to a time. */
 const pollMs = 100;

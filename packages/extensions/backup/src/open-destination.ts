@@ -1,11 +1,11 @@
 import type { StorageDependencies } from "@octopii/core/internal";
 import { resolveStorageDependencies } from "@octopii/raft-server/internal";
-import { type DirectoryDependencies, DirectoryDestination } from "./directory-destination.js";
-import { type BackupKeys, withEncryption } from "./io/encryption.js";
-import { describeS3Url } from "./io/parse-s3-url.js";
-import { openS3Destination } from "./io/s3-destination.js";
-import { limitOperations } from "./limit-operations.js";
-import type { BackupDestination, BackupSource } from "./types.js";
+import { type DirectoryDependencies, DirectoryDestination } from "./directory-destination.ts";
+import { type BackupKeys, withEncryption } from "./io/encryption.ts";
+import { describeS3Url } from "./io/parse-s3-url.ts";
+import { openS3Destination } from "./io/s3-destination.ts";
+import { limitOperations } from "./limit-operations.ts";
+import type { BackupDestination, BackupSource } from "./types.ts";
 
 /** A source whose path may mean nothing to the user, such as a temporary copy. */
 export interface LabelledSource extends BackupSource {

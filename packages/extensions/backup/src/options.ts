@@ -14,7 +14,7 @@ import {
 import { CoreError } from "@octopii/core";
 import type { FileSystem } from "@octopii/interfaces";
 import { anchorPath, nodeFileSystem, resolvePath } from "@octopii/system";
-import type { BackupSource, ContinuousBackupOptions } from "./types.js";
+import type { BackupSource, ContinuousBackupOptions } from "./types.ts";
 
 /** The `backup` option, with defaults filled in. */
 export type BackupConfig = Required<ContinuousBackupOptions>;

@@ -1,8 +1,8 @@
-import { hasAny, type SnapshotObject, type StoredObjects } from "./backup-objects.js";
-import { pruneFiles } from "./file-objects.js";
-import { createLink, type Link } from "./links.js";
-import { readOutline } from "./read-outline.js";
-import { deleteObjects } from "./run-concurrently.js";
+import { hasAny, type SnapshotObject, type StoredObjects } from "./backup-objects.ts";
+import { pruneFiles } from "./file-objects.ts";
+import { createLink, type Link } from "./links.ts";
+import { readOutline } from "./read-outline.ts";
+import { deleteObjects } from "./run-concurrently.ts";
 
 /**
  * Deletes the objects of one history that no moment after `cutoff` needs. The newest state always

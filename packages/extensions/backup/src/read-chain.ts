@@ -3,9 +3,9 @@ import {
   type LogObject,
   type SnapshotObject,
   StoredObjects,
-} from "./backup-objects.js";
-import { followHead, selectLinked } from "./links.js";
-import type { BackupDestination } from "./types.js";
+} from "./backup-objects.ts";
+import { followHead, selectLinked } from "./links.ts";
+import type { BackupDestination } from "./types.ts";
 
 /** The objects of one history that its head reaches. */
 export interface Chain {

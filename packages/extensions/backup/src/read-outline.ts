@@ -1,12 +1,12 @@
-import { type BackupHead, getEnd } from "./backup-head.js";
+import { type BackupHead, getEnd } from "./backup-head.ts";
 import {
   type DataObject,
   followLog,
   type LogObject,
   type SnapshotObject,
   type StoredObjects,
-} from "./backup-objects.js";
-import { selectLinked } from "./links.js";
+} from "./backup-objects.ts";
+import { selectLinked } from "./links.ts";
 
 /**
  * A history in which each unbroken run of log objects is merged into one.

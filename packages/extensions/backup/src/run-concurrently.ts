@@ -1,6 +1,6 @@
 import { Semaphore } from "@octopii/common";
-import { maxRequests } from "./request-gate.js";
-import type { BackupDestination } from "./types.js";
+import { maxRequests } from "./request-gate.ts";
+import type { BackupDestination } from "./types.ts";
 
 /**
  * Runs a task for each item with one of the `slots`, and reads only one item ahead. After a failure

@@ -1,6 +1,6 @@
 import { orAborted } from "@octopii/common";
 import type { BackedUpNode } from "@octopii/core/internal";
-import type { BackupHead } from "./backup-head.js";
+import type { BackupHead } from "./backup-head.ts";
 
 /**
  * Takes the snapshots of one node's backup, and outlives its terms as the leader.

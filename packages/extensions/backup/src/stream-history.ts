@@ -1,6 +1,6 @@
 import type { BackedUpNode } from "@octopii/core/internal";
-import { createHead, encodeHead } from "./backup-head.js";
-import { encodeLog, HistoryNames, partBytes, unknownTime } from "./backup-objects.js";
+import { createHead, encodeHead } from "./backup-head.ts";
+import { encodeLog, HistoryNames, partBytes, unknownTime } from "./backup-objects.ts";
 
 const maxPieceBytes = 256 * 1024;
 

@@ -2,10 +2,10 @@ import { crc32 } from "node:zlib";
 import { ChunkReader, Semaphore } from "@octopii/common";
 import type { BackedUpNode, BackupMoment } from "@octopii/core/internal";
 import type { Entry } from "@octopii/raft";
-import { measureEntry, partBytes, type SnapshotObject } from "./backup-objects.js";
-import { putFileList } from "./file-objects.js";
-import type { FileUploader } from "./file-uploader.js";
-import { runConcurrently } from "./run-concurrently.js";
+import { measureEntry, partBytes, type SnapshotObject } from "./backup-objects.ts";
+import { putFileList } from "./file-objects.ts";
+import type { FileUploader } from "./file-uploader.ts";
+import { runConcurrently } from "./run-concurrently.ts";
 
 /** Each is in memory, with its encrypted copy. */
 const maxPartUploads = 4;

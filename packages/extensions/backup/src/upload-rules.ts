@@ -1,4 +1,4 @@
-import { type BackupHead, renewalIntervalMs } from "./backup-head.js";
+import { type BackupHead, renewalIntervalMs } from "./backup-head.ts";
 
 // The decisions of the uploader, as pure functions.
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { AppliedMoments } from "../src/applied-moments.js";
+import { AppliedMoments } from "../src/applied-moments.ts";
 
 it("names no later revision for an entry of a state machine without revisions", () => {
   const moments = new AppliedMoments({ now: () => 0, wallTime: () => 0 });

@@ -4,8 +4,8 @@ import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { Decrypter, generateIdentity, identityToRecipient } from "age-encryption";
 import { describe, expect, it, vi } from "vitest";
-import { continuousBackup } from "../src/index.js";
-import { type BackupKeys, withEncryption } from "../src/io/encryption.js";
+import { continuousBackup } from "../src/index.ts";
+import { type BackupKeys, withEncryption } from "../src/io/encryption.ts";
 
 const [privateKey, otherKey] = [await generateIdentity(), await generateIdentity()];
 const publicKey = await identityToRecipient(privateKey);

@@ -3,9 +3,9 @@ import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { decodeHead } from "../src/backup-head.js";
-import { type ContinuousBackupOptions, continuousBackup } from "../src/index.js";
-import { readBackups } from "./support/backups.js";
+import { decodeHead } from "../src/backup-head.ts";
+import { type ContinuousBackupOptions, continuousBackup } from "../src/index.ts";
+import { readBackups } from "./support/backups.ts";
 
 /** Creates a cluster in a world of its own, whose time passes only while a test runs it. */
 function create(

@@ -4,10 +4,10 @@ import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { partBytes } from "../src/backup-objects.js";
-import { continuousBackup } from "../src/index.js";
-import { readBackups } from "./support/backups.js";
-import { start } from "./support/start-cluster.js";
+import { partBytes } from "../src/backup-objects.ts";
+import { continuousBackup } from "../src/index.ts";
+import { readBackups } from "./support/backups.ts";
+import { start } from "./support/start-cluster.ts";
 
 describe.each([
   ["parts/", "request"],

@@ -10,18 +10,18 @@ import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { createRandom } from "@octopii/testing";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { findProgram } from "../../../../tools/shared/find-program.js";
+import { findProgram } from "../../../../tools/shared/find-program.ts";
 import {
   type ContinuousBackupOptions,
   continuousBackup,
   listBackups,
   replayBackup,
-} from "../src/index.js";
-import { openS3Destination } from "../src/io/s3-destination.js";
-import { openDestination } from "../src/open-destination.js";
-import type { NodeReport } from "./support/backed-up-node.js";
-import { collect, describeDestinationContract } from "./support/destination-contract.js";
-import { startMinio } from "./support/start-minio.js";
+} from "../src/index.ts";
+import { openS3Destination } from "../src/io/s3-destination.ts";
+import { openDestination } from "../src/open-destination.ts";
+import type { NodeReport } from "./support/backed-up-node.ts";
+import { collect, describeDestinationContract } from "./support/destination-contract.ts";
+import { startMinio } from "./support/start-minio.ts";
 
 const minio = findProgram("minio");
 const wait = { timeout: 60_000, interval: 100 };

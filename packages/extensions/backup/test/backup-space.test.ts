@@ -2,7 +2,7 @@ import { keyValueClient, keyValueStore } from "@octopii/core";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { expect, it } from "vitest";
-import { continuousBackup } from "../src/index.js";
+import { continuousBackup } from "../src/index.ts";
 
 const dataBytes = 400_000;
 const minFreeBytes = 2_000_000;

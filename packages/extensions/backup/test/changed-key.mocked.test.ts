@@ -1,8 +1,8 @@
 import { expect, it, vi } from "vitest";
-import { start } from "./support/start-cluster.js";
+import { start } from "./support/start-cluster.ts";
 
 // The real cipher needs the real event loop, which a simulated cluster does not wait for.
-vi.mock("../src/io/encryption.js", () => ({
+vi.mock("../src/io/encryption.ts", () => ({
   withEncryption: async (destination: unknown) => destination,
 }));
 

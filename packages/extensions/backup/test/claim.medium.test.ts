@@ -1,11 +1,11 @@
 import { keyValueClient } from "@octopii/core";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { describe, expect, it } from "vitest";
-import { type BackupHead, encodeHead } from "../src/backup-head.js";
-import { listHistories, readHead } from "../src/backup-objects.js";
-import { deleteBackupHistory } from "../src/index.js";
-import { createOther } from "./support/create-other.js";
-import { start } from "./support/start-cluster.js";
+import { type BackupHead, encodeHead } from "../src/backup-head.ts";
+import { listHistories, readHead } from "../src/backup-objects.ts";
+import { deleteBackupHistory } from "../src/index.ts";
+import { createOther } from "./support/create-other.ts";
+import { start } from "./support/start-cluster.ts";
 
 describe("a new cluster", () => {
   it.each([1, 3])(

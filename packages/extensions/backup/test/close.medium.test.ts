@@ -1,7 +1,7 @@
 import { noopLogger } from "@octopii/common";
 import { keyValueClient } from "@octopii/core";
 import { describe, expect, it, vi } from "vitest";
-import { start } from "./support/start-cluster.js";
+import { start } from "./support/start-cluster.ts";
 
 const report = "Closing with writes that are not in the backup";
 

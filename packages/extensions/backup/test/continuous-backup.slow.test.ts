@@ -4,9 +4,9 @@ import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { describe, expect, it } from "vitest";
-import { continuousBackup } from "../src/index.js";
-import { readBackups } from "./support/backups.js";
-import { start } from "./support/start-cluster.js";
+import { continuousBackup } from "../src/index.ts";
+import { readBackups } from "./support/backups.ts";
+import { start } from "./support/start-cluster.ts";
 
 const invalid = (message: string) => ({
   code: "OCTOPII_CORE_BACKUP_INVALID",

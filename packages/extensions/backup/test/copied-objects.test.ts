@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { createLink } from "../src/links.js";
-import { start } from "./support/start-cluster.js";
+import { createLink } from "../src/links.ts";
+import { start } from "./support/start-cluster.ts";
 
 /** Starts a node, and runs it until pruning has deleted the objects of `old`. */
 async function startPruned() {

@@ -7,9 +7,9 @@ import { nodeFileSystem, systemRandom } from "@octopii/system";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { DirectoryDestination } from "../src/directory-destination.js";
-import { DestinationError, limitOperations } from "../src/limit-operations.js";
-import { collect, describeDestinationContract } from "./support/destination-contract.js";
+import { DirectoryDestination } from "../src/directory-destination.ts";
+import { DestinationError, limitOperations } from "../src/limit-operations.ts";
+import { collect, describeDestinationContract } from "./support/destination-contract.ts";
 
 describe("a destination in memory", () => {
   describeDestinationContract(async () => new MemoryDestination());

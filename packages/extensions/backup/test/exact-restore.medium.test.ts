@@ -1,8 +1,8 @@
 import { keyValueClient } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { limitOperations } from "../src/limit-operations.js";
-import { readAhead } from "../src/read-ahead.js";
-import { start } from "./support/start-cluster.js";
+import { limitOperations } from "../src/limit-operations.ts";
+import { readAhead } from "../src/read-ahead.ts";
+import { start } from "./support/start-cluster.ts";
 
 const failure = (code: string, message: string) => ({
   code: `OCTOPII_CORE_BACKUP_${code}`,

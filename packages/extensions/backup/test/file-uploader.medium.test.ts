@@ -4,10 +4,10 @@ import type { BackedUpNode, FileContent } from "@octopii/core/internal";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { StoredObjects } from "../src/backup-objects.js";
-import { filePartBytes, findIncomplete, getFileName } from "../src/file-objects.js";
-import { FileUploader } from "../src/file-uploader.js";
-import { DestinationError, limitOperations } from "../src/limit-operations.js";
+import { StoredObjects } from "../src/backup-objects.ts";
+import { filePartBytes, findIncomplete, getFileName } from "../src/file-objects.ts";
+import { FileUploader } from "../src/file-uploader.ts";
+import { DestinationError, limitOperations } from "../src/limit-operations.ts";
 
 /** One file, each of whose parts is filled with its number, and a bucket that takes 150 ms. */
 function create(parts: number) {

@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { findProgram } from "../../../../tools/shared/find-program.js";
-import { listBackups } from "../src/index.js";
-import type { Actions } from "./support/files-node.js";
-import { connectActions } from "./support/process-actions.js";
-import { startMinio } from "./support/start-minio.js";
+import { findProgram } from "../../../../tools/shared/find-program.ts";
+import { listBackups } from "../src/index.ts";
+import type { Actions } from "./support/files-node.ts";
+import { connectActions } from "./support/process-actions.ts";
+import { startMinio } from "./support/start-minio.ts";
 
 const minio = findProgram("minio");
 const largeBytes = Number(process.env.FILES_LARGE_MIB ?? 2_048) * 1024 * 1024;

@@ -1,9 +1,9 @@
 import { Writable } from "node:stream";
 import { keyValueStore, restoreBackup, verifyBackup } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { deleteBackupHistory, type ReplayOptions, replayBackup } from "../src/index.js";
-import { createBytes, hash, startRestored, withStreams } from "./support/files.js";
-import { start } from "./support/start-cluster.js";
+import { deleteBackupHistory, type ReplayOptions, replayBackup } from "../src/index.ts";
+import { createBytes, hash, startRestored, withStreams } from "./support/files.ts";
+import { start } from "./support/start-cluster.ts";
 
 const mebibyte = 1024 * 1024;
 

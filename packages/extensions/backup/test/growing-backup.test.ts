@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { createHead, decodeHead, encodeHead } from "../src/backup-head.js";
-import { listHistories, putHistory } from "../src/backup-objects.js";
-import { createLink, followHead } from "../src/links.js";
-import { start } from "./support/start-cluster.js";
+import { createHead, decodeHead, encodeHead } from "../src/backup-head.ts";
+import { listHistories, putHistory } from "../src/backup-objects.ts";
+import { createLink, followHead } from "../src/links.ts";
+import { start } from "./support/start-cluster.ts";
 
 it("reports no gap if the log grows between any two listings of a restore", async () => {
   const { world, nodes, run, destination, write, replay } = await start({}, { size: 1 });

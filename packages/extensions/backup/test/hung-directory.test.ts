@@ -2,9 +2,9 @@ import { sleep } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { openDestination } from "../src/open-destination.js";
-import type { BackupDestination } from "../src/types.js";
-import { collect } from "./support/destination-contract.js";
+import { openDestination } from "../src/open-destination.ts";
+import type { BackupDestination } from "../src/types.ts";
+import { collect } from "./support/destination-contract.ts";
 
 const bytes = Uint8Array.of(1);
 const listNames = (length: number): string[] => Array.from({ length }, (_, at) => `1/files/${at}`);

@@ -1,6 +1,6 @@
 import { recoverCluster, restoreBackup } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { start } from "./support/start-cluster.js";
+import { start } from "./support/start-cluster.ts";
 
 type Cluster = Awaited<ReturnType<typeof start>>;
 

@@ -3,7 +3,7 @@ import { ChunkReader, writeU32 } from "@octopii/common";
 import { type CoreError, keyValueStore } from "@octopii/core";
 import { AddressBook } from "@octopii/raft-server/internal";
 import { expect, it } from "vitest";
-import { start } from "./support/start-cluster.js";
+import { start } from "./support/start-cluster.ts";
 
 async function expectNewer(replay: Promise<unknown>): Promise<void> {
   const error = (await replay.catch((cause) => cause)) as CoreError;

@@ -2,7 +2,7 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { createSimulation, type SimulatedProcess } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { DirectoryDestination } from "../src/directory-destination.js";
+import { DirectoryDestination } from "../src/directory-destination.ts";
 
 const getName = (number: number): string => `/backup/head/${String(number).padStart(16, "0")}`;
 

@@ -1,6 +1,6 @@
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { expect, it } from "vitest";
-import { listBackups } from "../src/index.js";
+import { listBackups } from "../src/index.ts";
 
 it("refuses a backup of the design without a head, and names the build that reads it", async () => {
   const destination = new MemoryDestination();

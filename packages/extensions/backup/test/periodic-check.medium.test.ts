@@ -2,15 +2,15 @@ import { createHash } from "node:crypto";
 import { nodeFileSystem, systemRandom, systemScheduler } from "@octopii/system";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { expect, it, vi } from "vitest";
-import { type BackupHead, createHead } from "../src/backup-head.js";
-import { followLog, StoredObjects } from "../src/backup-objects.js";
-import { DirectoryDestination } from "../src/directory-destination.js";
-import { limitOperations, maxBatchNames } from "../src/limit-operations.js";
-import { createLink } from "../src/links.js";
-import { pruneBackup } from "../src/prune-backup.js";
-import { readChain } from "../src/read-chain.js";
-import { isRestorable, readOutline } from "../src/read-outline.js";
-import { collect } from "./support/destination-contract.js";
+import { type BackupHead, createHead } from "../src/backup-head.ts";
+import { followLog, StoredObjects } from "../src/backup-objects.ts";
+import { DirectoryDestination } from "../src/directory-destination.ts";
+import { limitOperations, maxBatchNames } from "../src/limit-operations.ts";
+import { createLink } from "../src/links.ts";
+import { pruneBackup } from "../src/prune-backup.ts";
+import { readChain } from "../src/read-chain.ts";
+import { isRestorable, readOutline } from "../src/read-outline.ts";
+import { collect } from "./support/destination-contract.ts";
 
 /** Returns the log and the whole snapshots of a history that ends at `head`. */
 async function listForRestore(destination: MemoryDestination, head: BackupHead) {

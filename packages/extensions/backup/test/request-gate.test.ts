@@ -2,9 +2,9 @@ import { sleep } from "@octopii/common";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { DestinationError, limitOperations } from "../src/limit-operations.js";
-import { deleteObjects } from "../src/run-concurrently.js";
-import { collect } from "./support/destination-contract.js";
+import { DestinationError, limitOperations } from "../src/limit-operations.ts";
+import { deleteObjects } from "../src/run-concurrently.ts";
+import { collect } from "./support/destination-contract.ts";
 
 const bytes = Uint8Array.of(1);
 const listNames = (length: number): string[] => Array.from({ length }, (_, at) => `1/files/${at}`);

@@ -7,8 +7,8 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { listBackups } from "../src/index.js";
-import { describeDestination, openDestination } from "../src/open-destination.js";
+import { listBackups } from "../src/index.ts";
+import { describeDestination, openDestination } from "../src/open-destination.ts";
 
 type Refusal = [status: number, code: string, headers?: Record<string, string>];
 let configFile: string;

@@ -4,8 +4,8 @@ import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
 import { expect, it } from "vitest";
-import { continuousBackup } from "../src/index.js";
-import { readBackups } from "./support/backups.js";
+import { continuousBackup } from "../src/index.ts";
+import { readBackups } from "./support/backups.ts";
 
 it.for([3_000, 9_000])("finishes a backup whose snapshot() blocks for %i ms", async (blockMs) => {
   const destination = new MemoryDestination();

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { expect, it, vi } from "vitest";
-import { listBackups } from "../src/index.js";
-import { limitMemory } from "./support/limit-memory.js";
-import { type Call, connectActions } from "./support/process-actions.js";
-import type { Actions, Transfer } from "./support/transfer-process.js";
+import { listBackups } from "../src/index.ts";
+import { limitMemory } from "./support/limit-memory.ts";
+import { type Call, connectActions } from "./support/process-actions.ts";
+import type { Actions, Transfer } from "./support/transfer-process.ts";
 
 const mebibyte = 1024 * 1024;
 const percent = Number(process.env.TRANSFERS_PERCENT ?? 100);

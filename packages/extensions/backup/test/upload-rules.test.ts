@@ -5,9 +5,9 @@ import {
   decodeHead,
   encodeHead,
   fingerprintKey,
-} from "../src/backup-head.js";
-import { selectLinked } from "../src/links.js";
-import { chooseSnapshot, chooseStep, judgeHead, type UploaderState } from "../src/upload-rules.js";
+} from "../src/backup-head.ts";
+import { selectLinked } from "../src/links.ts";
+import { chooseSnapshot, chooseStep, judgeHead, type UploaderState } from "../src/upload-rules.ts";
 
 const own = { history: 1, cluster: "shop", clusterId: 7, key: 0 };
 const snapshot = { index: 10, time: 0, bytes: 100, logBytes: 0 };

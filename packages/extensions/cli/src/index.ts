@@ -5,8 +5,8 @@
  * @packageDocumentation
  */
 
-export { type DevCluster, type DevClusterOptions, openDevCluster } from "./dev/cluster.js";
-export type { NodeReport } from "./dev/node-process.js";
-export { CliError, isCliError } from "./errors.js";
-export { run } from "./program.js";
-export type { Io } from "./terminal/output.js";
+export { type DevCluster, type DevClusterOptions, openDevCluster } from "./dev/cluster.ts";
+export type { NodeReport } from "./dev/node-process.ts";
+export { CliError, isCliError } from "./errors.ts";
+export { run } from "./program.ts";
+export type { Io } from "./terminal/output.ts";

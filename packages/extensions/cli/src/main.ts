@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { createReadStream, fstatSync } from "node:fs";
-import { run } from "./program.js";
-import { openStdout, superviseOutput } from "./terminal/output.js";
+import { run } from "./program.ts";
+import { openStdout, superviseOutput } from "./terminal/output.ts";
 
 /**
  * Returns the process's stdin. If it is a block device or a directory, `process.stdin` would appear

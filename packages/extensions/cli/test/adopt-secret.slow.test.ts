@@ -5,8 +5,8 @@ import { noopLogger } from "@octopii/common";
 import { adoptSecret, defineStore, inspectNode, startNode, table } from "@octopii/store";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
 
 const store = defineStore({
   name: "app",

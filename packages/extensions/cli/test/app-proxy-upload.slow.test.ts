@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { httpLimits } from "@octopii/system";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { serveAppProxy } from "../src/dev/app-proxy.js";
+import { serveAppProxy } from "../src/dev/app-proxy.ts";
 
 it("passes on an upload that takes longer than the other listeners allow", async () => {
   const port = await reservePort();

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { reservePort, reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { serveAppProxy } from "../src/dev/app-proxy.js";
+import { serveAppProxy } from "../src/dev/app-proxy.ts";
 
 const getPort = (server: Server): number => (server.address() as AddressInfo).port;
 const crash: RequestListener = ({ socket }) => socket.destroy();

@@ -6,9 +6,9 @@ import { createStoreNode } from "@octopii/store";
 import { systemClock } from "@octopii/system";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, vi } from "vitest";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
-import { writeClient } from "./support/lossy-node.js";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
+import { writeClient } from "./support/lossy-node.ts";
 
 const directory = temporaryDirectory();
 const cluster = "shop";

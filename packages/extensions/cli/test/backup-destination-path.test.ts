@@ -6,9 +6,9 @@ import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { createNode, keyValueClient, keyValueStore, type Node } from "@octopii/core";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
-import { createSingleNode } from "./support/single-node.js";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
+import { createSingleNode } from "./support/single-node.ts";
 
 const directory = temporaryDirectory();
 

@@ -12,9 +12,9 @@ import { createStoreNode, defineStore, restoreNode, table } from "@octopii/store
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, it, vi } from "vitest";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
-import { writeClient } from "./support/lossy-node.js";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
+import { writeClient } from "./support/lossy-node.ts";
 
 const directory = temporaryDirectory();
 const cluster = "builds";

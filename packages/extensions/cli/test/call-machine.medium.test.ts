@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { octopii } from "./support/in-process.js";
-import { handWrittenCounter, operate, Service, typedCounter } from "./support/service.js";
+import { octopii } from "./support/in-process.ts";
+import { handWrittenCounter, operate, Service, typedCounter } from "./support/service.ts";
 
 const failure = (code: number, text: string) => ({ code, stderr: expect.stringContaining(text) });
 

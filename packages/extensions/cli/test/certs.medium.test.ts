@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { issueClientCertificate, readCertificate } from "@octopii/certificates";
 import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
 
 const directory = temporaryDirectory();
 const authority = join(directory, "authority");

@@ -1,12 +1,12 @@
 import { type Client, CoreError, type MemberStatus, type NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import type { ClusterCall } from "../src/client/cluster-command.js";
-import { listMembers } from "../src/cluster/list-members.js";
-import { findUnavailableVoters, isHealthy } from "../src/status/cluster-health.js";
-import { pollNodes } from "../src/status/status-command.js";
-import { toStatusJson } from "../src/status/status-json.js";
-import { renderTable } from "../src/status/status-table.js";
-import { plain } from "../src/terminal/text.js";
+import type { ClusterCall } from "../src/client/cluster-command.ts";
+import { listMembers } from "../src/cluster/list-members.ts";
+import { findUnavailableVoters, isHealthy } from "../src/status/cluster-health.ts";
+import { pollNodes } from "../src/status/status-command.ts";
+import { toStatusJson } from "../src/status/status-json.ts";
+import { renderTable } from "../src/status/status-table.ts";
+import { plain } from "../src/terminal/text.ts";
 
 const member = (id: number, fields: Partial<MemberStatus> = {}): MemberStatus => ({
   id,

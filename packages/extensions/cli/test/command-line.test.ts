@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { suggest } from "../src/command/suggest.js";
-import { octopii } from "./support/in-process.js";
+import { suggest } from "../src/command/suggest.ts";
+import { octopii } from "./support/in-process.ts";
 
 const commands = [
   "dev",

@@ -1,8 +1,8 @@
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { expect, it, vi } from "vitest";
-import { run } from "../src/program.js";
-import type { Io } from "../src/terminal/output.js";
+import { run } from "../src/program.ts";
+import type { Io } from "../src/terminal/output.ts";
 
 const { loaded, recordImport } = vi.hoisted(() => {
   const loaded: string[] = [];
@@ -12,8 +12,8 @@ const { loaded, recordImport } = vi.hoisted(() => {
   };
   return { loaded, recordImport };
 });
-vi.mock("../src/certs/certs-command.js", recordImport("certs"));
-vi.mock("../src/node/node-command.js", recordImport("node"));
+vi.mock("../src/certs/certs-command.ts", recordImport("certs"));
+vi.mock("../src/node/node-command.ts", recordImport("node"));
 vi.mock("@octopii/http", recordImport("http"));
 
 async function readHelp(...args: string[]): Promise<string> {

@@ -4,12 +4,12 @@ import type { Row } from "@octopii/store/admin";
 import { parse } from "csv-parse/sync";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { readCsvHeader } from "../src/data/csv-header.js";
-import { CsvLayout } from "../src/data/csv-layout.js";
-import { readLines } from "../src/data/read-import.js";
-import type { FieldType, RecordMapping } from "../src/data/records.js";
-import { requireTypes } from "../src/data/require-types.js";
-import { temporaryDirectory } from "./support/directories.js";
+import { readCsvHeader } from "../src/data/csv-header.ts";
+import { CsvLayout } from "../src/data/csv-layout.ts";
+import { readLines } from "../src/data/read-import.ts";
+import type { FieldType, RecordMapping } from "../src/data/records.ts";
+import { requireTypes } from "../src/data/require-types.ts";
+import { temporaryDirectory } from "./support/directories.ts";
 
 const path = join(temporaryDirectory(), "rows.csv");
 const settings = { seed: 1, numRuns: 100 };

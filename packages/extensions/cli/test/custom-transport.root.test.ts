@@ -1,7 +1,7 @@
 import { chownSync } from "node:fs";
 import { it } from "vitest";
-import { temporaryDirectory } from "./support/directories.js";
-import { expectRefusal, writeModule } from "./support/transport-module.js";
+import { temporaryDirectory } from "./support/directories.ts";
+import { expectRefusal, writeModule } from "./support/transport-module.ts";
 
 const directory = temporaryDirectory();
 

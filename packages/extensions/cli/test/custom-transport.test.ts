@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { coordinationStore } from "@octopii/coordination";
 import { startNode } from "@octopii/store";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { readNodeConfig } from "../src/config/node-config.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
-import { writeClient } from "./support/lossy-node.js";
-import { createSingleNode } from "./support/single-node.js";
-import { expectRefusal, mode, writeModule } from "./support/transport-module.js";
+import { readNodeConfig } from "../src/config/node-config.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
+import { writeClient } from "./support/lossy-node.ts";
+import { createSingleNode } from "./support/single-node.ts";
+import { expectRefusal, mode, writeModule } from "./support/transport-module.ts";
 
 const directory = temporaryDirectory();
 const noOwners = "On Windows, a configuration may not name a transport module.";

@@ -5,11 +5,11 @@ import { readCertificateDirectory } from "@octopii/certificates";
 import { coordination, topic } from "@octopii/coordination";
 import { type AdminClient, connectAdmin } from "@octopii/store/admin";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { exportCluster } from "../src/data/export.js";
-import { formatLine } from "../src/data/export-header.js";
-import { type RunningApplication, startApplication } from "./support/application.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { exportCluster } from "../src/data/export.ts";
+import { formatLine } from "../src/data/export-header.ts";
+import { type RunningApplication, startApplication } from "./support/application.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
 
 const directory = temporaryDirectory();
 let app: RunningApplication;

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { type AdminClient, connectAdmin } from "@octopii/store/admin";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
-import { importRows } from "../src/data/import.js";
-import { application, type RunningApplication, startApplication } from "./support/application.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii, octopiiWithInput } from "./support/in-process.js";
+import { importRows } from "../src/data/import.ts";
+import { application, type RunningApplication, startApplication } from "./support/application.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii, octopiiWithInput } from "./support/in-process.ts";
 
 const directory = temporaryDirectory();
 const file = join(directory, "rows");

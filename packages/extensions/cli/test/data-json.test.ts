@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parseKey, parseValue, showKey, showValue } from "../src/data/json.js";
+import { parseKey, parseValue, showKey, showValue } from "../src/data/json.ts";
 
 const hostile = "\x1b[2J\x9b\x7f\u202e\u2028\u{e0001}\n\ud800";
 

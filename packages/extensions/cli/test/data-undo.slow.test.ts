@@ -4,9 +4,9 @@ import { noopLogger } from "@octopii/common";
 import { coordination } from "@octopii/coordination";
 import { type AdminClient, connectAdmin } from "@octopii/store/admin";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type RunningApplication, startApplication } from "./support/application.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { type RunningApplication, startApplication } from "./support/application.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
 
 const directory = temporaryDirectory();
 let app: RunningApplication;

@@ -4,10 +4,10 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { resolveAppArguments } from "../src/dev/app.js";
-import { openDevCluster } from "../src/dev/cluster.js";
-import { loadInterceptor } from "../src/dev/dev-command.js";
-import { temporaryDirectory } from "./support/directories.js";
+import { resolveAppArguments } from "../src/dev/app.ts";
+import { openDevCluster } from "../src/dev/cluster.ts";
+import { loadInterceptor } from "../src/dev/dev-command.ts";
+import { temporaryDirectory } from "./support/directories.ts";
 
 const root = temporaryDirectory();
 

@@ -2,7 +2,7 @@ import { formatLogLine } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import { jsonLine } from "@octopii/system";
 import { expect, test } from "vitest";
-import { describeError } from "../src/errors.js";
+import { describeError } from "../src/errors.ts";
 
 const cause = Object.assign(new Error("too many open files"), { code: "EMFILE" });
 const error = new CoreError("OCTOPII_UNAVAILABLE", "The call failed.", { cause });

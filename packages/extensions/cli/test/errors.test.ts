@@ -1,6 +1,6 @@
 import { CoreError } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { describeError, getExitCode } from "../src/errors.js";
+import { describeError, getExitCode } from "../src/errors.ts";
 
 describe("getExitCode", () => {
   it.each<[string, 1 | 2]>([

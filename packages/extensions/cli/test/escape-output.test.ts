@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { describe, expect, it, vi } from "vitest";
-import { ProgressLine } from "../src/lane/progress.js";
-import { run } from "../src/program.js";
-import { escapeOutput, type Io } from "../src/terminal/output.js";
-import { colourful } from "../src/terminal/text.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { readBuffered } from "./support/in-process.js";
+import { ProgressLine } from "../src/lane/progress.ts";
+import { run } from "../src/program.ts";
+import { escapeOutput, type Io } from "../src/terminal/output.ts";
+import { colourful } from "../src/terminal/text.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { readBuffered } from "./support/in-process.ts";
 
 const hostile = "\x1b]0;x\x07\x1b[31m\r\x7f\x9b\u202e";
 const escaped = "\\u001b]0;x\\u0007\\u001b[31m\\u000d\\u007f\\u009b\\u202e";

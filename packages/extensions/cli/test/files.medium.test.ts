@@ -12,8 +12,8 @@ import {
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { expect, it, onTestFinished } from "vitest";
-import { octopii, octopiiWithInput } from "./support/in-process.js";
-import { operate, pollOptions, Service, typedCounter } from "./support/service.js";
+import { octopii, octopiiWithInput } from "./support/in-process.ts";
+import { operate, pollOptions, Service, typedCounter } from "./support/service.ts";
 
 const failure = (code: number, text: string) => ({ code, stderr: expect.stringContaining(text) });
 const oddName = "a\n\u001b[2Jb";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { getGrowingPercent } from "../src/node/heap-headroom.js";
+import { getGrowingPercent } from "../src/node/heap-headroom.ts";
 
 it("lets a small heap grow by 64 to 128 MiB, and leaves a large one to V8", () => {
   for (let mebibytes = 5; mebibytes <= 128; mebibytes++) {

@@ -1,7 +1,7 @@
 import { PassThrough, Writable } from "node:stream";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { withInterruption } from "../src/command/interruption.js";
-import { type Io, superviseOutput } from "../src/terminal/output.js";
+import { withInterruption } from "../src/command/interruption.ts";
+import { type Io, superviseOutput } from "../src/terminal/output.ts";
 
 it("exits 1 s after SIGTERM if stdout is blocked, and kills itself after 8 s", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "setInterval", "performance"] });

@@ -5,9 +5,9 @@ import { createTransport } from "@octopii/core";
 import { createStoreNode, defineStore, type StoreNode } from "@octopii/store";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
-import { writeClient } from "./support/lossy-node.js";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
+import { writeClient } from "./support/lossy-node.ts";
 
 const directory = temporaryDirectory();
 const cluster = "queues";

@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
-import { type LossyNode, openLossyNode } from "./support/lossy-node.js";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
+import { type LossyNode, openLossyNode } from "./support/lossy-node.ts";
 
 const directory = temporaryDirectory();
 let node: LossyNode;

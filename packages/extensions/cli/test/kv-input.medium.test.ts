@@ -2,9 +2,9 @@ import { mkdirSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii, octopiiWithInput } from "./support/in-process.js";
-import { type LossyNode, openLossyNode } from "./support/lossy-node.js";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii, octopiiWithInput } from "./support/in-process.ts";
+import { type LossyNode, openLossyNode } from "./support/lossy-node.ts";
 
 const directory = temporaryDirectory();
 const tooLarge =

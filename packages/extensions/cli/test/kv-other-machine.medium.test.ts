@@ -3,11 +3,11 @@ import { coordination } from "@octopii/coordination";
 import { createNode } from "@octopii/core";
 import { defineStore, startNode } from "@octopii/store";
 import { expect, it } from "vitest";
-import { readNodeConfig } from "../src/config/node-config.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
-import { writeClient } from "./support/lossy-node.js";
-import { createSingleNode } from "./support/single-node.js";
+import { readNodeConfig } from "../src/config/node-config.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
+import { writeClient } from "./support/lossy-node.ts";
+import { createSingleNode } from "./support/single-node.ts";
 
 const directory = temporaryDirectory();
 

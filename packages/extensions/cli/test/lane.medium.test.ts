@@ -12,12 +12,12 @@ import { PassThrough } from "node:stream";
 import { createNode, keyValueStore } from "@octopii/core";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { readNodeConfig } from "../src/config/node-config.js";
-import { run } from "../src/program.js";
-import { formatSize } from "../src/terminal/text.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
-import { countLeakedTimers } from "./support/timers.js";
+import { readNodeConfig } from "../src/config/node-config.ts";
+import { run } from "../src/program.ts";
+import { formatSize } from "../src/terminal/text.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
+import { countLeakedTimers } from "./support/timers.ts";
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 const root = temporaryDirectory();

@@ -1,7 +1,7 @@
 import { type Client, CoreError, type NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { fetchLeaderStatus } from "../src/client/leader-status.js";
-import type { ClientConfig } from "../src/config/client-config.js";
+import { fetchLeaderStatus } from "../src/client/leader-status.ts";
+import type { ClientConfig } from "../src/config/client-config.ts";
 
 it("stops looking for the leader of an unavailable cluster at the timeout", async () => {
   const status = () =>

@@ -13,8 +13,8 @@ import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterAll, describe, expect, it, type TestContext, vi } from "vitest";
-import { serveDataDashboard } from "../src/dashboard/serve-data-dashboard.js";
-import { serveAppProxy } from "../src/dev/app-proxy.js";
+import { serveDataDashboard } from "../src/dashboard/serve-data-dashboard.ts";
+import { serveAppProxy } from "../src/dev/app-proxy.ts";
 
 const cluster = "test";
 const host = "127.0.0.1";

@@ -6,11 +6,11 @@ import { issueClientCertificate } from "@octopii/certificates";
 import { coordinationStore } from "@octopii/coordination";
 import { createStoreNode } from "@octopii/store";
 import { expect, it, onTestFinished } from "vitest";
-import { connectStore, readClientConfig } from "../src/config/client-config.js";
-import { readNodeConfig } from "../src/config/node-config.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii, statusOfRunningNodes } from "./support/in-process.js";
-import { createSingleNode } from "./support/single-node.js";
+import { connectStore, readClientConfig } from "../src/config/client-config.ts";
+import { readNodeConfig } from "../src/config/node-config.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii, statusOfRunningNodes } from "./support/in-process.ts";
+import { createSingleNode } from "./support/single-node.ts";
 
 const root = temporaryDirectory();
 

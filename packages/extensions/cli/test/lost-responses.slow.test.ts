@@ -1,12 +1,12 @@
 import { type Client, CoreError, type NodeStatus } from "@octopii/core";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
-import { connect, readClientConfig } from "../src/config/client-config.js";
-import type { DevCluster } from "../src/dev/cluster.js";
-import { Shell } from "../src/dev/shell.js";
-import { plain } from "../src/terminal/text.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
-import { type LossyNode, openLossyNode } from "./support/lossy-node.js";
+import { connect, readClientConfig } from "../src/config/client-config.ts";
+import type { DevCluster } from "../src/dev/cluster.ts";
+import { Shell } from "../src/dev/shell.ts";
+import { plain } from "../src/terminal/text.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
+import { type LossyNode, openLossyNode } from "./support/lossy-node.ts";
 
 const directory = temporaryDirectory();
 let node: LossyNode;

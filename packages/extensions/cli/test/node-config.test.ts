@@ -1,10 +1,10 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { connect, readClientConfig } from "../src/config/client-config.js";
-import { readNodeConfig } from "../src/config/node-config.js";
-import type { CliError } from "../src/errors.js";
-import { temporaryDirectory } from "./support/directories.js";
+import { connect, readClientConfig } from "../src/config/client-config.ts";
+import { readNodeConfig } from "../src/config/node-config.ts";
+import type { CliError } from "../src/errors.ts";
+import { temporaryDirectory } from "./support/directories.ts";
 
 const directory = temporaryDirectory();
 for (const name of ["own.crt", "own.key", "authority.crt"])

@@ -2,11 +2,11 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { PassThrough, Writable } from "node:stream";
 import { describe, expect, it } from "vitest";
-import { run } from "../src/program.js";
-import type { Io } from "../src/terminal/output.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { readBuffered } from "./support/in-process.js";
-import { checkBuild, program } from "./support/program.js";
+import { run } from "../src/program.ts";
+import type { Io } from "../src/terminal/output.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { readBuffered } from "./support/in-process.ts";
+import { checkBuild, program } from "./support/program.ts";
 
 const directory = temporaryDirectory();
 

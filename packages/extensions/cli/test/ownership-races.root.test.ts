@@ -1,9 +1,9 @@
 import { chownSync, mkdirSync, renameSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { giveToDirectoryOwner } from "../src/files/ownership.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { giveToDirectoryOwner } from "../src/files/ownership.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
 
 const hooks = vi.hoisted(() => ({
   afterRename: (_path: string): void => undefined,

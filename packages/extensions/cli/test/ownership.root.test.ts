@@ -12,10 +12,10 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { writeFileAtomic } from "../src/files/files.js";
-import { startApplication } from "./support/application.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { writeFileAtomic } from "../src/files/files.ts";
+import { startApplication } from "./support/application.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
 
 const service = 54_321;
 const root = temporaryDirectory();

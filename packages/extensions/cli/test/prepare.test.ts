@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { createLayout } from "../src/dev/layout.js";
-import { prepareCluster } from "../src/dev/prepare.js";
-import { hashDirectory, temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { createLayout } from "../src/dev/layout.ts";
+import { prepareCluster } from "../src/dev/prepare.ts";
+import { hashDirectory, temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
 
 type Json = Record<string, unknown>;
 

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { defineStore, startNode, table } from "@octopii/store";
 import { nodeFileSystem } from "@octopii/system";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
 
 const root = temporaryDirectory();
 const previous = process.cwd();

@@ -1,11 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { readLines } from "../src/data/read-import.js";
-import { parseFieldTypes, type RecordMapping } from "../src/data/records.js";
-import { SpillingMap } from "../src/data/spilling-map.js";
-import { inspectFile } from "../src/data/split-file.js";
-import { temporaryDirectory } from "./support/directories.js";
+import { readLines } from "../src/data/read-import.ts";
+import { parseFieldTypes, type RecordMapping } from "../src/data/records.ts";
+import { SpillingMap } from "../src/data/spilling-map.ts";
+import { inspectFile } from "../src/data/split-file.ts";
+import { temporaryDirectory } from "./support/directories.ts";
 
 const path = join(temporaryDirectory(), "input");
 

@@ -12,11 +12,11 @@ import { continuousBackup, listBackups } from "@octopii/backup";
 import { createNode, keyValueClient, keyValueStore, type Node } from "@octopii/core";
 import { startNode } from "@octopii/store";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { readNodeConfig } from "../src/config/node-config.js";
-import { application } from "./support/application.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
-import { createSingleNode } from "./support/single-node.js";
+import { readNodeConfig } from "../src/config/node-config.ts";
+import { application } from "./support/application.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
+import { createSingleNode } from "./support/single-node.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { getNodeRelease } from "../src/version.js";
+import { getNodeRelease } from "../src/version.ts";
 
 it("orders the releases of octopii node by version", () => {
   const versions = ["0.0.0", "0.0.9", "0.0.10", "0.1.0-rc.1", "0.10.0", "1.0.0"];

@@ -1,6 +1,6 @@
 import { existsSync, rmSync } from "node:fs";
 import { expect, it, vi } from "vitest";
-import { withTemporaryDirectory } from "../src/data/replace-file.js";
+import { withTemporaryDirectory } from "../src/data/replace-file.ts";
 
 vi.mock("node:fs", async (importOriginal) => {
   const fs = await importOriginal<typeof import("node:fs")>();

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { connectAdmin } from "@octopii/store/admin";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
-import { type RunningApplication, startApplication } from "./support/application.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { type RunningApplication, startApplication } from "./support/application.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
 
 const directory = temporaryDirectory();
 const destination = join(directory, "backup");

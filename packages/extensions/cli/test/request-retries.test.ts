@@ -1,6 +1,6 @@
 import { CoreError } from "@octopii/core";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { type Limits, runChange, runQuery, runRead } from "../src/client/requests.js";
+import { type Limits, runChange, runQuery, runRead } from "../src/client/requests.ts";
 
 // Fake timers that advance by themselves keep the deadlines independent of the machine's speed.
 beforeEach(() => {

@@ -1,6 +1,6 @@
 import { CoreError } from "@octopii/core";
 import { expect, it, vi } from "vitest";
-import { runChange } from "../src/client/requests.js";
+import { runChange } from "../src/client/requests.ts";
 
 const late = new CoreError(
   "OCTOPII_TIMEOUT",

@@ -2,8 +2,8 @@ import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { createAuthority, issueClientCertificate, readCertificate } from "@octopii/certificates";
 import { expect, it } from "vitest";
-import { octopii } from "./support/in-process.js";
-import { operate, Service, typedCounter } from "./support/service.js";
+import { octopii } from "./support/in-process.ts";
+import { operate, Service, typedCounter } from "./support/service.ts";
 
 it("revokes a serial number only if its checksum or a log confirms it", async () => {
   const service = await Service.create(typedCounter, [1]);

@@ -5,9 +5,9 @@ import { coordinationStore } from "@octopii/coordination";
 import { createStoreNode } from "@octopii/store";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { connectStore, readClientConfig } from "../src/config/client-config.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { connectStore, readClientConfig } from "../src/config/client-config.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
 
 const root = temporaryDirectory();
 const cluster = "shop";

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Screen } from "../src/dev/screen.js";
-import { escapeOutput } from "../src/terminal/output.js";
-import { plain } from "../src/terminal/text.js";
-import { Keyboard, Terminal } from "./support/terminal.js";
+import { Screen } from "../src/dev/screen.ts";
+import { escapeOutput } from "../src/terminal/output.ts";
+import { plain } from "../src/terminal/text.ts";
+import { Keyboard, Terminal } from "./support/terminal.ts";
 
 // Readline disables line editing if TERM is "dumb".
 beforeEach(() => void vi.stubEnv("TERM", "xterm"));

@@ -9,10 +9,10 @@ import type { TlsCredentials } from "@octopii/interfaces";
 import { connect, type StartOptions, startNode } from "@octopii/store";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
-import { readNodeConfig } from "../src/config/node-config.js";
-import { openTransport } from "../src/lane/endpoint.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii, statusOfRunningNodes } from "./support/in-process.js";
+import { readNodeConfig } from "../src/config/node-config.ts";
+import { openTransport } from "../src/lane/endpoint.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii, statusOfRunningNodes } from "./support/in-process.ts";
 
 const root = temporaryDirectory();
 const at = (name: string): string => join(root, name);

@@ -1,14 +1,14 @@
 import { CoreError } from "@octopii/core";
 import { StoreError } from "@octopii/store";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import type { DevCluster } from "../src/dev/cluster.js";
-import type { NodeReport } from "../src/dev/node-process.js";
-import { Shell } from "../src/dev/shell.js";
-import { createLiveView } from "../src/dev/view.js";
-import { CliError } from "../src/errors.js";
-import { escapeOutput } from "../src/terminal/output.js";
-import { colourful, plain } from "../src/terminal/text.js";
-import { Keyboard, Terminal } from "./support/terminal.js";
+import type { DevCluster } from "../src/dev/cluster.ts";
+import type { NodeReport } from "../src/dev/node-process.ts";
+import { Shell } from "../src/dev/shell.ts";
+import { createLiveView } from "../src/dev/view.ts";
+import { CliError } from "../src/errors.ts";
+import { escapeOutput } from "../src/terminal/output.ts";
+import { colourful, plain } from "../src/terminal/text.ts";
+import { Keyboard, Terminal } from "./support/terminal.ts";
 
 // Readline disables line editing if TERM is "dumb".
 beforeEach(() => void vi.stubEnv("TERM", "xterm"));

@@ -10,10 +10,10 @@ import {
 } from "@octopii/core";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { connect, readClientConfig } from "../src/config/client-config.js";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii, statusOfRunningNodes } from "./support/in-process.js";
-import { writeClient } from "./support/lossy-node.js";
+import { connect, readClientConfig } from "../src/config/client-config.ts";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii, statusOfRunningNodes } from "./support/in-process.ts";
+import { writeClient } from "./support/lossy-node.ts";
 
 const directory = temporaryDirectory();
 const cluster = "fragile";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { splitState } from "../src/data/split-state.js";
+import { splitState } from "../src/data/split-state.ts";
 
 const declared = new Map([["shop", new Map([["rows", new Map()]])]]);
 const collections = {

@@ -1,7 +1,7 @@
 import type { NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import type { NodeReport } from "../src/dev/node-process.js";
-import { StatusChangeReporter } from "../src/dev/status-change-reporter.js";
+import type { NodeReport } from "../src/dev/node-process.ts";
+import { StatusChangeReporter } from "../src/dev/status-change-reporter.ts";
 
 function report(id: number, changes: Partial<NodeReport> = {}): NodeReport {
   const base = {

@@ -6,9 +6,9 @@ import { noopLogger } from "@octopii/common";
 import { createNode } from "@octopii/core";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
-import { writeClient } from "./support/lossy-node.js";
+import { temporaryDirectory } from "./support/directories.ts";
+import { octopii } from "./support/in-process.ts";
+import { writeClient } from "./support/lossy-node.ts";
 
 const directory = temporaryDirectory();
 const patiently = { timeout: 30_000 };

@@ -1,17 +1,17 @@
 import { stripVTControlCharacters } from "node:util";
 import type { NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { isHealthy } from "../src/status/cluster-health.js";
-import { describeFailures } from "../src/status/status-command.js";
-import { toStatusJson } from "../src/status/status-json.js";
+import { isHealthy } from "../src/status/cluster-health.ts";
+import { describeFailures } from "../src/status/status-command.ts";
+import { toStatusJson } from "../src/status/status-json.ts";
 import {
   findLeader,
   getLag,
   type NodeRow,
   renderAlarms,
   renderTable,
-} from "../src/status/status-table.js";
-import { colourful, measureWidth, plain, revealControls } from "../src/terminal/text.js";
+} from "../src/status/status-table.ts";
+import { colourful, measureWidth, plain, revealControls } from "../src/terminal/text.ts";
 
 function status(
   id: number,

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { octopii } from "./support/in-process.js";
-import { handWrittenCounter, Service, typedCounter } from "./support/service.js";
+import { octopii } from "./support/in-process.ts";
+import { handWrittenCounter, Service, typedCounter } from "./support/service.ts";
 
 it.each([
   ["typed", typedCounter, "version 1, release 0, state version 1, ", [1, 0, 1]],

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { withTemporaryDirectory } from "../src/data/replace-file.js";
+import { withTemporaryDirectory } from "../src/data/replace-file.ts";
 
 describe("the temporary directory of a command", () => {
   let volume: string;

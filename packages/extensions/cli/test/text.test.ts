@@ -7,7 +7,7 @@ import {
   truncate,
   wantsColour,
   wrap,
-} from "../src/terminal/text.js";
+} from "../src/terminal/text.ts";
 
 describe("escapeText", () => {
   it("keeps printable text", () => {

@@ -5,9 +5,9 @@ import { coordinationStore } from "@octopii/coordination";
 import { createStoreNode } from "@octopii/store";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { readNodeConfig } from "../src/config/node-config.js";
-import { octopii } from "./support/in-process.js";
-import { createSingleNode } from "./support/single-node.js";
+import { readNodeConfig } from "../src/config/node-config.ts";
+import { octopii } from "./support/in-process.ts";
+import { createSingleNode } from "./support/single-node.ts";
 
 it("prints why a member is unreachable in the status and in a failed request", async ({ skip }) => {
   skip(process.platform !== "linux", "Only Linux routes 127.0.0.2 by default.");

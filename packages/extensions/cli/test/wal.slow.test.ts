@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { PassThrough, Writable } from "node:stream";
 import { openWalrus } from "@octopii/walrus";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { run } from "../src/program.js";
-import type { Io } from "../src/terminal/output.js";
-import { octopii } from "./support/in-process.js";
+import { run } from "../src/program.ts";
+import type { Io } from "../src/terminal/output.ts";
+import { octopii } from "./support/in-process.ts";
 
 let directory: string;
 beforeEach(async () => {

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { watchSources } from "../src/dev/watch-sources.js";
+import { watchSources } from "../src/dev/watch-sources.ts";
 
 it("reports a saved source file, but not the files that a node writes", () => {
   const root = mkdtempSync(join(tmpdir(), "octopii-watch-"));

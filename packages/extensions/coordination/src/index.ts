@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 
-export { createCoordinator } from "./client/coordinator.js";
+export { createCoordinator } from "./client/coordinator.ts";
 export type {
   Coordinator,
   KeyValue,
@@ -16,10 +16,10 @@ export type {
   Permit,
   ReadWriteLock,
   Semaphore,
-} from "./client/types.js";
-export { type CronRun, withCron } from "./cron/with-cron.js";
-export { CoordinationError, isCoordinationError } from "./errors.js";
-export { coordination, coordinationStore } from "./module/coordination.js";
+} from "./client/types.ts";
+export { type CronRun, withCron } from "./cron/with-cron.ts";
+export { CoordinationError, isCoordinationError } from "./errors.ts";
+export { coordination, coordinationStore } from "./module/coordination.ts";
 // The inferred type of a store that includes the module refers to these, so they need names.
 export type {
   ClaimInput,
@@ -34,7 +34,7 @@ export type {
   PutInput,
   Transaction,
   TransactionResult,
-} from "./module/types.js";
-export { type RateLimiter, type RateLimitResult, rateLimiter } from "./rate-limit/rate-limiter.js";
-export { topic } from "./topics/topic.js";
-export type { Topic, TopicMessage, TopicOffsets, TopicPage, TopicTypes } from "./topics/types.js";
+} from "./module/types.ts";
+export { type RateLimiter, type RateLimitResult, rateLimiter } from "./rate-limit/rate-limiter.ts";
+export { topic } from "./topics/topic.ts";
+export type { Topic, TopicMessage, TopicOffsets, TopicPage, TopicTypes } from "./topics/types.ts";

@@ -3,8 +3,8 @@ import { makeBlockable } from "@octopii/test-helpers/make-blockable";
 import { members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { coordination, createCoordinator } from "../src/index.js";
-import { connectCoordinator } from "./connect-coordinator.js";
+import { coordination, createCoordinator } from "../src/index.ts";
+import { connectCoordinator } from "./connect-coordinator.ts";
 
 /** Simulates the time that a handler takes on the leader. */
 let blockLeader: (ms: number) => void = () => undefined;

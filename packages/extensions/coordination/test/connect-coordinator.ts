@@ -1,7 +1,7 @@
 import { connect } from "@octopii/store";
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import type { World } from "@octopii/testing";
-import { type coordinationStore, createCoordinator } from "../src/index.js";
+import { type coordinationStore, createCoordinator } from "../src/index.ts";
 
 /** Starts a remote client of the simulated cluster, in its own process. */
 export function connectCoordinator(world: World, name: string) {

@@ -1,9 +1,9 @@
 import { defineStore, table } from "@octopii/store";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, expectTypeOf, it } from "vitest";
-import type { CronJob } from "../src/cron/with-cron.js";
-import { type CronRun, withCron } from "../src/index.js";
-import { Schedule } from "../src/io/schedule.js";
+import type { CronJob } from "../src/cron/with-cron.ts";
+import { type CronRun, withCron } from "../src/index.ts";
+import { Schedule } from "../src/io/schedule.ts";
 
 const epoch = Date.UTC(2030, 0, 1);
 const notified = new Set<string>();

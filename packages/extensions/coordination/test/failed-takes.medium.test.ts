@@ -1,8 +1,8 @@
 import { defineStore, StoreError, table } from "@octopii/store";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { rateLimiter } from "../src/index.js";
-import { connectCoordinator } from "./connect-coordinator.js";
+import { rateLimiter } from "../src/index.ts";
+import { connectCoordinator } from "./connect-coordinator.ts";
 
 const limit = 20;
 const key = "ada";

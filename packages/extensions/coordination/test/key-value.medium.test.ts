@@ -1,8 +1,8 @@
 import { defineStore, table } from "@octopii/store";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { coordination, coordinationStore, createCoordinator } from "../src/index.js";
-import { connectCoordinator } from "./connect-coordinator.js";
+import { coordination, coordinationStore, createCoordinator } from "../src/index.ts";
+import { connectCoordinator } from "./connect-coordinator.ts";
 
 async function start() {
   const cluster = await startCluster(coordinationStore);

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { coordinationStore } from "../src/index.js";
+import { coordinationStore } from "../src/index.ts";
 
 const dayMs = 86_400_000;
 

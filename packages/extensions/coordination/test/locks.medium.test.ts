@@ -2,8 +2,8 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { Tracing } from "@octopii/store";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { coordinationStore, createCoordinator } from "../src/index.js";
-import { connectCoordinator } from "./connect-coordinator.js";
+import { coordinationStore, createCoordinator } from "../src/index.ts";
+import { connectCoordinator } from "./connect-coordinator.ts";
 
 const notHeld = expect.objectContaining({ code: "OCTOPII_COORDINATION_NOT_HELD" });
 

@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it, vi } from "vitest";
-import { coordinationStore, type Lock } from "../src/index.js";
-import { connectCoordinator } from "./connect-coordinator.js";
+import { coordinationStore, type Lock } from "../src/index.ts";
+import { connectCoordinator } from "./connect-coordinator.ts";
 
 const ttlMs = 2_000;
 

@@ -2,8 +2,8 @@ import { defineStore, type Store, table } from "@octopii/store";
 import { makeBlockable } from "@octopii/test-helpers/make-blockable";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { coordination, createCoordinator } from "../src/index.js";
-import { connectCoordinator } from "./connect-coordinator.js";
+import { coordination, createCoordinator } from "../src/index.ts";
+import { connectCoordinator } from "./connect-coordinator.ts";
 
 /** Simulates the time that handlers take on the leader. */
 let blockLeader: (ms: number) => void;

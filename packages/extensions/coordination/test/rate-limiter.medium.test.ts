@@ -1,9 +1,9 @@
 import { defineStore } from "@octopii/store";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { rateLimiter } from "../src/index.js";
-import type { RateLimiterOptions } from "../src/rate-limit/rate-limiter.js";
-import { connectCoordinator } from "./connect-coordinator.js";
+import { rateLimiter } from "../src/index.ts";
+import type { RateLimiterOptions } from "../src/rate-limit/rate-limiter.ts";
+import { connectCoordinator } from "./connect-coordinator.ts";
 
 const dayMs = 86_400_000;
 const name = "n".repeat(40);

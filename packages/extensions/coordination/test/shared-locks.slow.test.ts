@@ -3,9 +3,9 @@ import { sleep } from "@octopii/common";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { createRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { coordinationStore, type Lock, type Permit } from "../src/index.js";
-import type { ClaimMode } from "../src/module/types.js";
-import { connectCoordinator } from "./connect-coordinator.js";
+import { coordinationStore, type Lock, type Permit } from "../src/index.ts";
+import type { ClaimMode } from "../src/module/types.ts";
+import { connectCoordinator } from "./connect-coordinator.ts";
 
 async function start(limits: { maxDataBytes?: number } = {}) {
   const cluster = await startCluster(coordinationStore, { options: limits });

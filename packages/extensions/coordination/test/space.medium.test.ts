@@ -1,8 +1,8 @@
 import { defineStore, table } from "@octopii/store";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { type CronRun, coordinationStore, withCron } from "../src/index.js";
-import { connectCoordinator } from "./connect-coordinator.js";
+import { type CronRun, coordinationStore, withCron } from "../src/index.ts";
+import { connectCoordinator } from "./connect-coordinator.ts";
 
 it("renews and expires leases at the quota, and the expiry makes room", async () => {
   const cluster = await startCluster(coordinationStore, { options: { maxDataBytes: 5_000 } });

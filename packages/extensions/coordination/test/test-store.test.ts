@@ -1,7 +1,7 @@
 import { defineStore } from "@octopii/store";
 import { testStore } from "@octopii/store/testing";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { type CronRun, withCron } from "../src/index.js";
+import { type CronRun, withCron } from "../src/index.ts";
 
 const dayMs = 86_400_000;
 

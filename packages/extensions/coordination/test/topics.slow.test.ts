@@ -1,9 +1,9 @@
 import { defineStore, isRejection, type StandardSchema, table } from "@octopii/store";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, expectTypeOf, it } from "vitest";
-import { type Topic, type TopicMessage, topic } from "../src/index.js";
-import type { TopicOptions } from "../src/topics/types.js";
-import { connectCoordinator } from "./connect-coordinator.js";
+import { type Topic, type TopicMessage, topic } from "../src/index.ts";
+import type { TopicOptions } from "../src/topics/types.ts";
+import { connectCoordinator } from "./connect-coordinator.ts";
 
 const dayMs = 86_400_000;
 const count = (length: number, from = 0) => Array.from({ length }, (_, i) => from + i);

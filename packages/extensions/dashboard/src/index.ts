@@ -1,3 +1,3 @@
-export type * from "./cluster-state.js";
-export type * from "./data-api.js";
-export { getClusterPage, getDataPage } from "./io/pages.js";
+export type * from "./cluster-state.ts";
+export type * from "./data-api.ts";
+export { getClusterPage, getDataPage } from "./io/pages.ts";

@@ -4,7 +4,7 @@ import {
   subtract,
   sumByHandler,
   type Totals,
-} from "../browser/data/handler-totals.js";
+} from "../browser/data/handler-totals.ts";
 
 const boundsMs = [1, 10];
 const totals = (calls: number): Totals => ({

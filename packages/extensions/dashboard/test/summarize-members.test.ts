@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { summarizeMembers } from "../browser/cluster/summarize-members.js";
+import { summarizeMembers } from "../browser/cluster/summarize-members.ts";
 
 const stalled = { reason: "stalled", message: "The disk hangs." };
 

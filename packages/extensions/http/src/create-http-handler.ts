@@ -13,13 +13,13 @@ import type { Node } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { Registry } from "prom-client";
-import type { MemberReport } from "./dashboard/member-report.js";
-import { createDashboardRoutes, Monitor } from "./dashboard/monitor.js";
-import { createHealthRoutes } from "./health.js";
-import { collectMetrics } from "./metrics/collect-metrics.js";
-import type { MetricsRegistry } from "./metrics/exporter.js";
-import type { ObservedNode } from "./metrics/node-series.js";
-import { createReply, createRouter, type HttpHandler, type Reply, type Routes } from "./router.js";
+import type { MemberReport } from "./dashboard/member-report.ts";
+import { createDashboardRoutes, Monitor } from "./dashboard/monitor.ts";
+import { createHealthRoutes } from "./health.ts";
+import { collectMetrics } from "./metrics/collect-metrics.ts";
+import type { MetricsRegistry } from "./metrics/exporter.ts";
+import type { ObservedNode } from "./metrics/node-series.ts";
+import { createReply, createRouter, type HttpHandler, type Reply, type Routes } from "./router.ts";
 
 /** A scrape takes a few milliseconds, so it uses a few percent of the event loop at most. */
 const minIntervalMs = 100;

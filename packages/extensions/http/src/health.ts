@@ -1,8 +1,8 @@
 import { getErrorCode, sleep } from "@octopii/common";
 import type { Alarm, Node, NodeStatus } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import { findProblems, type Problem } from "./problems.js";
-import { createReply, type Reply, type Routes } from "./router.js";
+import { findProblems, type Problem } from "./problems.ts";
+import { createReply, type Reply, type Routes } from "./router.ts";
 
 interface HealthOptions {
   readonly maxLagMs: number;

@@ -2,7 +2,7 @@ import type { ServerResponse } from "node:http";
 import { finished } from "node:stream";
 import { checkArgument, getErrorMessage, objectOrEmpty, rule } from "@octopii/common";
 import { printToStderr } from "@octopii/system";
-import { toErrorResponse } from "./to-error-response.js";
+import { toErrorResponse } from "./to-error-response.ts";
 
 const aServerResponse = rule(
   "the response of node:http or Express",

@@ -1,6 +1,6 @@
 import { objectOrEmpty } from "@octopii/common";
 import { printToStderr } from "@octopii/system";
-import { toJsonValue } from "./to-json-value.js";
+import { toJsonValue } from "./to-json-value.ts";
 
 /** Marks a `Rejection`. Importing `isRejection` would load all of core. */
 const rejectionKey = Symbol.for("octopii.rejection");

@@ -1,7 +1,7 @@
 import type { DashboardState } from "@octopii/dashboard";
 import { describe, expect, it, vi } from "vitest";
-import { Monitor } from "../src/dashboard/monitor.js";
-import { createHosts } from "./hosts.js";
+import { Monitor } from "../src/dashboard/monitor.ts";
+import { createHosts } from "./hosts.ts";
 
 const createIdleHosts = () =>
   createHosts(() => ({ apply: () => new Uint8Array(), query: () => new Uint8Array() }));

@@ -1,7 +1,7 @@
 import type { NodeStatus, StateMachine } from "@octopii/core";
 import { describe, expect, it, vi } from "vitest";
-import { describeAlarm } from "../src/problems.js";
-import { createHosts } from "./hosts.js";
+import { describeAlarm } from "../src/problems.ts";
+import { createHosts } from "./hosts.ts";
 
 describe("/livez and /readyz", () => {
   it("follow a node from before its start until after its close", async () => {

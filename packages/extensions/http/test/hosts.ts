@@ -1,6 +1,6 @@
 import { keyValueStore, type StateMachine } from "@octopii/core";
 import { createCluster, members } from "@octopii/test-helpers/simulated-cluster";
-import { createHttpHandler } from "../src/index.js";
+import { createHttpHandler } from "../src/index.ts";
 
 /** Gives each node of a simulated cluster an HTTP handler, before the node starts. */
 export function createHosts(createMachine: () => StateMachine = keyValueStore) {

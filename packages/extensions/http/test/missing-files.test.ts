@@ -1,7 +1,7 @@
 import { Registry } from "prom-client";
 import { expect, it } from "vitest";
-import { createHosts } from "./hosts.js";
-import { collect, read } from "./metrics/support.js";
+import { createHosts } from "./hosts.ts";
+import { collect, read } from "./metrics/support.ts";
 
 it("shows a lost file in the metrics and the dashboard without its name, and stays ready", async () => {
   const { start, run, world } = createHosts();

@@ -10,9 +10,9 @@ import { Hono } from "hono";
 import { mount } from "hono/mount";
 import { Counter, Registry } from "prom-client";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { createHttpHandler, serveHttp } from "../src/index.js";
-import type { ObservedNode } from "../src/metrics/node-series.js";
-import { createHosts } from "./hosts.js";
+import { createHttpHandler, serveHttp } from "../src/index.ts";
+import type { ObservedNode } from "../src/metrics/node-series.ts";
+import { createHosts } from "./hosts.ts";
 
 const createNode = () => createHosts().hosts[0].node;
 

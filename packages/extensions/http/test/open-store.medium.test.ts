@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { defineStore, openStore, type StoreNode, startNode } from "@octopii/store";
 import { Registry } from "prom-client";
 import { expect, it, onTestFinished } from "vitest";
-import { createHttpHandler } from "../src/index.js";
+import { createHttpHandler } from "../src/index.ts";
 
 it.each(["runs the node", "is attached"])(
   "serves the routes in a store that %s",

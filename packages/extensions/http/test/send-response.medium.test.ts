@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { get, type IncomingMessage, type ServerResponse } from "node:http";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { sendResponse, toEventStream } from "../src/index.js";
-import { listen, waitLimit } from "./files/support.js";
+import { sendResponse, toEventStream } from "../src/index.ts";
+import { listen, waitLimit } from "./files/support.ts";
 
 /** Returns a response that never ends, and counts what happens to its body. */
 function createEndless() {

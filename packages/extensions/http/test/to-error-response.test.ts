@@ -3,7 +3,7 @@ import { Rejection } from "@octopii/core";
 import { StoreError, StoreRejection } from "@octopii/store";
 import { HTTPException } from "hono/http-exception";
 import { describe, expect, it } from "vitest";
-import { toErrorResponse } from "../src/index.js";
+import { toErrorResponse } from "../src/index.ts";
 
 const createNestException = (content: unknown, status: unknown) => ({
   initMessage: () => undefined,

@@ -1,7 +1,7 @@
 import { defineStore, StoreError, table } from "@octopii/store";
 import { testStore } from "@octopii/store/testing";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { toEventStream } from "../src/index.js";
+import { toEventStream } from "../src/index.ts";
 
 /** A live query that yields `values`, and then fails with `error` or waits. */
 function createQuery(values: unknown[], error?: Error) {

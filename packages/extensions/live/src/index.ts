@@ -1,1 +1,1 @@
-export { createLiveHandler } from "./server/create-live-handler.js";
+export { createLiveHandler } from "./server/create-live-handler.ts";

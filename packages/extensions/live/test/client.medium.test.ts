@@ -1,7 +1,7 @@
 import { StoreError, StoreRejection } from "@octopii/store";
 import { TRPCError } from "@trpc/server";
 import { describe, expect, it, vi } from "vitest";
-import { advance, crashOldestTab, createServer, toResponse } from "./support.js";
+import { advance, crashOldestTab, createServer, toResponse } from "./support.ts";
 
 describe("tabs", () => {
   it("share one stream for 50 queries in each of 10 tabs, and release it", async () => {

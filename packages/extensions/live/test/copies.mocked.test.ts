@@ -3,7 +3,7 @@ import { expect, it, vi } from "vitest";
 it("shares no cache entry between the clients of two copies of the module", async () => {
   async function getKey(token: string): Promise<unknown> {
     vi.resetModules();
-    const { createLiveClient } = await import("../src/client/index.js");
+    const { createLiveClient } = await import("../src/client/index.ts");
     const live = createLiveClient({ url: "http://127.0.0.1/live", headers: { token } });
     return Object(live).value.queryOptions(0).queryKey;
   }

@@ -1,7 +1,7 @@
 import { TRPCError } from "@trpc/server";
 import { expect, it } from "vitest";
-import { decodeInput, decodeValue, encodeValue } from "../src/protocol.js";
-import { advance, createServer, post, url } from "./support.js";
+import { decodeInput, decodeValue, encodeValue } from "../src/protocol.ts";
+import { advance, createServer, post, url } from "./support.ts";
 
 it.each([
   ["a GET", new Request(url)],

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { defineStore, startNode, table } from "@octopii/store";
 import { initTRPC } from "@trpc/server";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { createLiveClient, type LiveProcedure } from "../src/client/index.js";
-import { createLiveHandler } from "../src/index.js";
-import { post, url } from "./support.js";
+import { createLiveClient, type LiveProcedure } from "../src/client/index.ts";
+import { createLiveHandler } from "../src/index.ts";
+import { post, url } from "./support.ts";
 
 const board = defineStore({
   name: "board",

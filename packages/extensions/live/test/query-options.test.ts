@@ -7,7 +7,7 @@ import {
   QueryObserver,
 } from "@tanstack/query-core";
 import { describe, expect, it, vi } from "vitest";
-import { advance, createServer, toResponse } from "./support.js";
+import { advance, createServer, toResponse } from "./support.ts";
 
 function setUp() {
   const server = createServer();

@@ -9,7 +9,7 @@ it.each([
   ["raises the signal again if there is no other listener", 0, [[process.pid, "SIGTERM"]]],
 ])("ends open and later streams on SIGTERM, and %s", async (_, otherListeners, kills) => {
   vi.resetModules();
-  const { advance, createServer, post } = await import("./support.js");
+  const { advance, createServer, post } = await import("./support.ts");
   const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   process.removeAllListeners("SIGTERM");
   if (otherListeners > 0) process.once("SIGTERM", () => undefined);
@@ -30,7 +30,7 @@ it.each([
 
 it("lets a store that started after the first stream close before the exit", async () => {
   vi.resetModules();
-  const { onShutdown } = await import("../src/server/io/shutdown.js");
+  const { onShutdown } = await import("../src/server/io/shutdown.ts");
   const directory = mkdtempSync(join(tmpdir(), "live-"));
   const store = openStore(defineStore({ name: "a", queries: { one: () => 1 } }), { directory });
   onTestFinished(async () => {

@@ -6,9 +6,9 @@ import { QueryClient, QueryObserver } from "@tanstack/query-core";
 import { initTRPC } from "@trpc/server";
 import { expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
-import { createLiveClient } from "../src/client/index.js";
-import { createLiveHandler } from "../src/index.js";
-import { url } from "./support.js";
+import { createLiveClient } from "../src/client/index.ts";
+import { createLiveHandler } from "../src/index.ts";
+import { url } from "./support.ts";
 
 const row = {
   date: new Date(1),

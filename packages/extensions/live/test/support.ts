@@ -3,9 +3,9 @@ import { type LiveQuerySource, liveQueryHandleKey } from "@octopii/common";
 import { initTRPC } from "@trpc/server";
 import { onTestFinished, vi } from "vitest";
 import { z } from "zod";
-import type { LiveClientOptions } from "../src/client/create-live-client.js";
-import { createLiveClient, type LiveState } from "../src/client/index.js";
-import { createLiveHandler } from "../src/index.js";
+import type { LiveClientOptions } from "../src/client/create-live-client.ts";
+import { createLiveClient, type LiveState } from "../src/client/index.ts";
+import { createLiveHandler } from "../src/index.ts";
 
 export const url = "http://127.0.0.1/live";
 

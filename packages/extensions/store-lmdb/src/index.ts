@@ -4,4 +4,4 @@
  * @packageDocumentation
  */
 
-export { lmdbEngine } from "./lmdb-engine.js";
+export { lmdbEngine } from "./lmdb-engine.ts";

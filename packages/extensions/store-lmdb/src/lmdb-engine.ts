@@ -1,8 +1,8 @@
 import { getErrorMessage } from "@octopii/common";
 import { type Engine, StoreError } from "@octopii/store";
-import { RowFile } from "./io/row-file.js";
-import { StateFolder } from "./io/state-folder.js";
-import { createWriteBuffer, overlay } from "./write-buffer.js";
+import { RowFile } from "./io/row-file.ts";
+import { StateFolder } from "./io/state-folder.ts";
+import { createWriteBuffer, overlay } from "./write-buffer.ts";
 
 type Persistence = NonNullable<Engine["persistence"]>;
 type Logger = Parameters<Persistence["open"]>[1];

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineStore, restoreNode, startNode, table } from "@octopii/store";
 import { expect, it, onTestFinished } from "vitest";
-import { lmdbEngine } from "../src/index.js";
+import { lmdbEngine } from "../src/index.ts";
 
 const store = defineStore({
   name: "counting",

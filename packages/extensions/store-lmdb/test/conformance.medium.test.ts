@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { engineSuite } from "@octopii/test-helpers/engine-suite";
 import { expectMode } from "@octopii/test-helpers/expect-mode";
 import { afterAll, expect, it } from "vitest";
-import { lmdbEngine } from "../src/index.js";
+import { lmdbEngine } from "../src/index.ts";
 
 const root = mkdtempSync(join(tmpdir(), "octopii-lmdb-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));

@@ -1,6 +1,6 @@
 // Runs one node in the directory given as argument, and prints its count after each command.
 import { defineStore, startNode, table } from "@octopii/store";
-import { lmdbEngine } from "../src/index.js";
+import { lmdbEngine } from "../src/index.ts";
 
 const store = defineStore({
   name: "counting",

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineStore, type Engine, startNode, table } from "@octopii/store";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { lmdbEngine } from "../src/index.js";
+import { lmdbEngine } from "../src/index.ts";
 
 const root = mkdtempSync(join(tmpdir(), "octopii-lmdb-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { stopFileOperations } from "@octopii/common";
 import { defineStore, openStore } from "@octopii/store";
-import { lmdbEngine } from "../src/index.js";
-import { RowFile } from "../src/io/row-file.js";
+import { lmdbEngine } from "../src/index.ts";
+import { RowFile } from "../src/io/row-file.ts";
 
 const [directory, state] = process.argv.slice(2) as [string, string];
 const options = { directory, engine: lmdbEngine(), requestTimeoutMs: 60_000 };

@@ -1,7 +1,7 @@
 import { createStoreNode, defineStore, type Migration, table } from "@octopii/store";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished } from "vitest";
-import { lmdbEngine } from "../src/index.js";
+import { lmdbEngine } from "../src/index.ts";
 
 const eventually = { timeout: 60_000 };
 const tables = { prices: table<number>() };

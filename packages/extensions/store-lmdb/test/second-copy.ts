@@ -1,6 +1,6 @@
 // Usage: second-copy.ts DIRECTORY before|after
 import { createRequire } from "node:module";
-import { RowFile } from "../src/io/row-file.js";
+import { RowFile } from "../src/io/row-file.ts";
 
 const [directory, moment] = process.argv.slice(2) as [string, string];
 const file = new RowFile(directory, () => undefined);

@@ -17,8 +17,8 @@ export type {
   StoreDescription,
   TableDescription,
   TableSize,
-} from "./definition/admin.js";
-export type { ReadonlyDatabase } from "./definition/context.js";
+} from "./definition/admin.ts";
+export type { ReadonlyDatabase } from "./definition/context.ts";
 export type {
   ImportBatch,
   ImportCheck,
@@ -26,27 +26,27 @@ export type {
   ImportRejectionCode,
   ImportResult,
   ImportRow,
-} from "./definition/import.js";
-export type { Job, JobId, JobPage, JobTypeStatus, Worker } from "./definition/jobs.js";
+} from "./definition/import.ts";
+export type { Job, JobId, JobPage, JobTypeStatus, Worker } from "./definition/jobs.ts";
 export type {
   HandlerStats,
   PendingTimer,
   TimerPage,
   TimerSelection,
   TimerStatus,
-} from "./definition/operations.js";
-export type { SchemaCheck, SchemaFinding } from "./definition/schema-check.js";
-export type { Entry, IndexStatus, Key, Page } from "./definition/table.js";
-export type { Change } from "./definition/watch.js";
-export { decodeRow, readTables } from "./execution/executor/inspect.js";
-export { checkSchema, type SchemaCheckOptions } from "./node/admin/check/check-schema.js";
-export { checkPendingWork } from "./node/admin/check/check-work.js";
-export { compareRows, type RowDifference, type TableRange } from "./node/admin/compare-rows.js";
-export { connectAdmin } from "./node/admin/connect-admin.js";
-export { openBackup } from "./node/admin/open-backup.js";
-export { createStoreMachine, type LoggedChange, observeReplay } from "./node/admin/replay.js";
+} from "./definition/operations.ts";
+export type { SchemaCheck, SchemaFinding } from "./definition/schema-check.ts";
+export type { Entry, IndexStatus, Key, Page } from "./definition/table.ts";
+export type { Change } from "./definition/watch.ts";
+export { decodeRow, readTables } from "./execution/executor/inspect.ts";
+export { checkSchema, type SchemaCheckOptions } from "./node/admin/check/check-schema.ts";
+export { checkPendingWork } from "./node/admin/check/check-work.ts";
+export { compareRows, type RowDifference, type TableRange } from "./node/admin/compare-rows.ts";
+export { connectAdmin } from "./node/admin/connect-admin.ts";
+export { openBackup } from "./node/admin/open-backup.ts";
+export { createStoreMachine, type LoggedChange, observeReplay } from "./node/admin/replay.ts";
 export {
   createOwnerTransport,
   type OwnerFile,
   readOwnerFile,
-} from "./remote/client/io/owner-file.js";
+} from "./remote/client/io/owner-file.ts";

@@ -18,35 +18,35 @@ export {
   verifyBackup,
 } from "@octopii/core";
 export type { StandardSchema } from "@octopii/rpc";
-export type { Engine, EngineReader } from "./data/engine/engine.js";
-export { memoryEngine } from "./data/engine/memory-engine.js";
+export type { Engine, EngineReader } from "./data/engine/engine.ts";
+export { memoryEngine } from "./data/engine/memory-engine.ts";
 export type {
   CommandContext,
   Database,
   QueryContext,
   ReadonlyDatabase,
   Tables,
-} from "./definition/context.js";
-export { defineModule, defineStore, type MergedTypes } from "./definition/define-store.js";
+} from "./definition/context.ts";
+export { defineModule, defineStore, type MergedTypes } from "./definition/define-store.ts";
 export {
   type IndexDefinition,
   type TableBuilder,
   type TableDefinition,
   table,
-} from "./definition/define-table.js";
+} from "./definition/define-table.ts";
 export type {
   Migration,
   ModuleDefinition,
   ModuleTypes,
   StoreDefinition,
-} from "./definition/definition.js";
+} from "./definition/definition.ts";
 export {
   isStoreError,
   StoreError,
   type StoreErrorCode,
   StoreRejection,
   type UniqueViolation,
-} from "./definition/errors.js";
+} from "./definition/errors.ts";
 export {
   type DeadLetter,
   type Job,
@@ -63,9 +63,9 @@ export {
   RetryAfterError,
   UnrecoverableError,
   type Worker,
-} from "./definition/jobs.js";
-export type { LiveOptions, LiveResult } from "./definition/live.js";
-export type { OpenedStore } from "./definition/opened-store.js";
+} from "./definition/jobs.ts";
+export type { LiveOptions, LiveResult } from "./definition/live.ts";
+export type { OpenedStore } from "./definition/opened-store.ts";
 export {
   type Callers,
   type CallOptions,
@@ -80,15 +80,15 @@ export {
   type RejectionOf,
   type Store,
   type TypesOf,
-} from "./definition/store.js";
-export type { Entry, Index, Key, Page, ReadonlyTable, Table } from "./definition/table.js";
-export { missing } from "./definition/table.js";
-export type { Tracing } from "./definition/tracing.js";
-export type { Change, Watch, WatchProgress } from "./definition/watch.js";
-export { createStoreNode } from "./node/create-store-node.js";
-export { openStore } from "./node/open/io/open-store.js";
-export { restoreNode } from "./node/restore-node.js";
-export { type StartOptions, startNode } from "./node/start-node.js";
-export type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./node/store-node.js";
-export { connect } from "./remote/client/connect.js";
-export type { ConnectOptions } from "./remote/client/connect-options.js";
+} from "./definition/store.ts";
+export type { Entry, Index, Key, Page, ReadonlyTable, Table } from "./definition/table.ts";
+export { missing } from "./definition/table.ts";
+export type { Tracing } from "./definition/tracing.ts";
+export type { Change, Watch, WatchProgress } from "./definition/watch.ts";
+export { createStoreNode } from "./node/create-store-node.ts";
+export { openStore } from "./node/open/io/open-store.ts";
+export { restoreNode } from "./node/restore-node.ts";
+export { type StartOptions, startNode } from "./node/start-node.ts";
+export type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./node/store-node.ts";
+export { connect } from "./remote/client/connect.ts";
+export type { ConnectOptions } from "./remote/client/connect-options.ts";

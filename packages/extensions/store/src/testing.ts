@@ -4,8 +4,8 @@
  * @packageDocumentation
  */
 
-export type { Job, JobId, JobPage, JobTypeStatus, Worker } from "./definition/jobs.js";
-export type { LiveResult } from "./definition/live.js";
-export type { CausalSession } from "./definition/store.js";
-export type { Change, WatchProgress } from "./definition/watch.js";
-export { type TestStore, testStore } from "./test-store/test-store.js";
+export type { Job, JobId, JobPage, JobTypeStatus, Worker } from "./definition/jobs.ts";
+export type { LiveResult } from "./definition/live.ts";
+export type { CausalSession } from "./definition/store.ts";
+export type { Change, WatchProgress } from "./definition/watch.ts";
+export { type TestStore, testStore } from "./test-store/test-store.ts";

@@ -1,6 +1,6 @@
 import { createManualTime } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { Admission, type Waiter } from "../src/execution/requests/admission.js";
+import { Admission, type Waiter } from "../src/execution/requests/admission.ts";
 
 it("does not count a stall when it estimates the speed of a flow", () => {
   const time = createManualTime();

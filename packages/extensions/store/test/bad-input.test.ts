@@ -1,8 +1,8 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { defineModule, defineStore, type Table, table } from "../src/index.js";
-import { toErrorCode } from "./support/error-code.js";
+import { defineModule, defineStore, type Table, table } from "../src/index.ts";
+import { toErrorCode } from "./support/error-code.ts";
 
 let leaked: Table<unknown> | undefined;
 

@@ -7,7 +7,7 @@ import type { TlsCredentials } from "@octopii/interfaces";
 import * as rpc from "@octopii/rpc";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { connect, defineStore, startNode } from "../src/index.js";
+import { connect, defineStore, startNode } from "../src/index.ts";
 
 const cluster = "shop";
 const secret = await createSecret({ cluster });

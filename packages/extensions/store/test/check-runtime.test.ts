@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { connect, defineStore, openStore, startNode } from "../src/index.js";
+import { connect, defineStore, openStore, startNode } from "../src/index.ts";
 
 afterEach(() => void vi.unstubAllGlobals());
 

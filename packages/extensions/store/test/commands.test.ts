@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { defineModule, defineStore, isRejection, table } from "../src/index.js";
+import { defineModule, defineStore, isRejection, table } from "../src/index.ts";
 
 const audit = defineModule({
   tables: { elections: table<number>() },

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { containsInheritedName } from "../src/definition/contains-inherited-name.js";
+import { containsInheritedName } from "../src/definition/contains-inherited-name.ts";
 
 it("finds every name that a plain object inherits", () => {
   const names = Object.getOwnPropertyNames(Object.prototype);

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { copyPlain, notPlain } from "../src/data/encoding/copy-plain.js";
-import { decodeValue, encodeValue } from "../src/data/encoding/values.js";
+import { copyPlain, notPlain } from "../src/data/encoding/copy-plain.ts";
+import { decodeValue, encodeValue } from "../src/data/encoding/values.ts";
 
 const aValue = fc.anything({
   key: fc.oneof(fc.string({ unit: "binary" }), fc.constantFrom("__proto__", "constructor", "0")),

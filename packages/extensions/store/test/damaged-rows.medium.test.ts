@@ -1,10 +1,10 @@
 import { Writable } from "node:stream";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { encodeKey } from "../src/data/encoding/keys.js";
-import { encodeValue, readValue } from "../src/data/encoding/values.js";
-import { CheckedRows } from "../src/data/machine/checked-rows.js";
-import { defineStore, type Engine, memoryEngine, table } from "../src/index.js";
+import { encodeKey } from "../src/data/encoding/keys.ts";
+import { encodeValue, readValue } from "../src/data/encoding/values.ts";
+import { CheckedRows } from "../src/data/machine/checked-rows.ts";
+import { defineStore, type Engine, memoryEngine, table } from "../src/index.ts";
 
 const store = defineStore({
   name: "rows",

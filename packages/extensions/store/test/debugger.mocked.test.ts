@@ -1,9 +1,9 @@
 import { expect, it, vi } from "vitest";
-import { defineStore } from "../src/index.js";
-import { extendJobTimeouts } from "../src/node/io/development.js";
-import { completeOptions } from "../src/node/io/environment.js";
+import { defineStore } from "../src/index.ts";
+import { extendJobTimeouts } from "../src/node/io/development.ts";
+import { completeOptions } from "../src/node/io/environment.ts";
 
-vi.mock("../../../internal/common/src/io/is-debugging.js", async (original) => ({
+vi.mock("../../../internal/common/src/io/is-debugging.ts", async (original) => ({
   ...(await original<object>()),
   isDebugging: () => true,
 }));

@@ -2,8 +2,8 @@ import { asClient, getAddress, getSystem } from "@octopii/test-helpers/simulated
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { connect, defineStore, type Store, table } from "../src/index.js";
-import { testStore } from "../src/testing.js";
+import { connect, defineStore, type Store, table } from "../src/index.ts";
+import { testStore } from "../src/testing.ts";
 
 const maxEntryBytes = 16_384;
 const createValue = () => ({ tags: ["a"], at: new Date(5), bytes: Uint8Array.of(1) });

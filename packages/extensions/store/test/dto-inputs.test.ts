@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { defineStore } from "../src/index.js";
-import { testStore } from "../src/testing.js";
+import { defineStore } from "../src/index.ts";
+import { testStore } from "../src/testing.ts";
 
 class Line {
   sku = "tea";

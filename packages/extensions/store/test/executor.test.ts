@@ -1,10 +1,10 @@
 import { isRejection } from "@octopii/core";
 import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
-import { decodeEntry } from "../src/data/machine/entry.js";
-import { Overlay } from "../src/execution/executor/overlay.js";
-import type { Transaction } from "../src/execution/executor/transaction.js";
-import { createManualLog } from "./support/manual-log.js";
+import { decodeEntry } from "../src/data/machine/entry.ts";
+import { Overlay } from "../src/execution/executor/overlay.ts";
+import type { Transaction } from "../src/execution/executor/transaction.ts";
+import { createManualLog } from "./support/manual-log.ts";
 
 function increment(tx: Transaction): number {
   const table = tx.table<number>("t");

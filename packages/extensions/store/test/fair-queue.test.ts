@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { FairQueue, type Queued } from "../src/execution/executor/fair-queue.js";
+import { FairQueue, type Queued } from "../src/execution/executor/fair-queue.ts";
 
 interface Item extends Queued<Item> {}
 

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { defineStore } from "../src/index.js";
+import { defineStore } from "../src/index.ts";
 
 it("replicates files beside a store, and keeps them through a snapshot and a blackout", async () => {
   const { run, follower, leader, nodes, powerCycle } = await startCluster(

@@ -12,7 +12,7 @@ import {
 import { startCluster as startStoreCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { z } from "zod";
-import { connect, defineStore, table } from "../src/index.js";
+import { connect, defineStore, table } from "../src/index.ts";
 
 /** The part of each handler that a test supplies. A command increments the count before it. */
 const body = vi.fn<(input: string) => unknown>();

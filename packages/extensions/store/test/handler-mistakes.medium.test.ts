@@ -4,13 +4,13 @@ import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { createRandom } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
 import { z } from "zod";
-import { Overlay } from "../src/execution/executor/overlay.js";
-import { Transaction } from "../src/execution/executor/transaction.js";
-import { defineStore, type StoreError, table } from "../src/index.js";
-import { createHandlers } from "../src/node/create-handlers.js";
-import { createManifest } from "../src/schema/manifest.js";
-import { ReleaseGate } from "../src/schema/release-gate.js";
-import { createManualLog } from "./support/manual-log.js";
+import { Overlay } from "../src/execution/executor/overlay.ts";
+import { Transaction } from "../src/execution/executor/transaction.ts";
+import { defineStore, type StoreError, table } from "../src/index.ts";
+import { createHandlers } from "../src/node/create-handlers.ts";
+import { createManifest } from "../src/schema/manifest.ts";
+import { ReleaseGate } from "../src/schema/release-gate.ts";
+import { createManualLog } from "./support/manual-log.ts";
 
 it("rolls back a command that calls reject() without returning it", async () => {
   const store = defineStore({

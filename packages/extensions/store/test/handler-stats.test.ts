@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { connectAdmin } from "../src/admin.js";
-import { defineStore } from "../src/index.js";
+import { connectAdmin } from "../src/admin.ts";
+import { defineStore } from "../src/index.ts";
 
 const anything = {
   "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) },

@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { defineStore, type StoreDefinition, type StoreNodeOptions, table } from "../src/index.js";
-import { defineLedger, scale } from "./schema/ledger.js";
+import { defineStore, type StoreDefinition, type StoreNodeOptions, table } from "../src/index.ts";
+import { defineLedger, scale } from "./schema/ledger.ts";
 
 const minuteMs = 60_000;
 

@@ -2,7 +2,7 @@ import { defaultTiming } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import type { TraceRecord } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { defineCounter } from "./remote/support.js";
+import { defineCounter } from "./remote/support.ts";
 
 /**
  * Events per second. Each wakes the process, which is most of an idle node's CPU time. The leader

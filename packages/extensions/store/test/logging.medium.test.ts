@@ -2,7 +2,7 @@ import type { Logger } from "@octopii/interfaces";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { pino } from "pino";
 import { afterEach, expect, it, vi } from "vitest";
-import { defineStore } from "../src/index.js";
+import { defineStore } from "../src/index.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,8 +1,8 @@
 import { Readable } from "node:stream";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import type { EngineReader } from "../src/data/engine/engine.js";
-import { memoryEngine } from "../src/data/engine/memory-engine.js";
+import type { EngineReader } from "../src/data/engine/engine.ts";
+import { memoryEngine } from "../src/data/engine/memory-engine.ts";
 
 const aStep = fc.record({
   action: fc.constantFrom("put", "put", "delete"),

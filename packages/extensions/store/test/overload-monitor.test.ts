@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { OverloadMonitor } from "../src/node/overload-monitor.js";
+import { OverloadMonitor } from "../src/node/overload-monitor.ts";
 
 it("reports the overload of a store that has no commands or queries", () => {
   let now = 0;

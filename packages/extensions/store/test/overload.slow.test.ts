@@ -3,9 +3,9 @@ import { makeBlockable } from "@octopii/test-helpers/make-blockable";
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { type BatchResponse, isFailure } from "../src/execution/requests/batch.js";
-import { connect, defineStore, type Store, type StoreError, table } from "../src/index.js";
-import { commandMethod } from "../src/remote/rpc/protocol.js";
+import { type BatchResponse, isFailure } from "../src/execution/requests/batch.ts";
+import { connect, defineStore, type Store, type StoreError, table } from "../src/index.ts";
+import { commandMethod } from "../src/remote/rpc/protocol.ts";
 
 /** Simulates the time that handlers take on the leader. */
 let blockLeader: (ms: number) => void = () => undefined;

@@ -2,8 +2,8 @@ import { replayBackup } from "@octopii/backup";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { createStoreMachine, openBackup } from "../src/admin.js";
-import { defineStore, memoryEngine, table } from "../src/index.js";
+import { createStoreMachine, openBackup } from "../src/admin.ts";
+import { defineStore, memoryEngine, table } from "../src/index.ts";
 
 const ledger = defineStore({
   name: "ledger",

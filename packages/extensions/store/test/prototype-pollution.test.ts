@@ -1,6 +1,6 @@
 import { isKept } from "@octopii/common";
 import { expect, it } from "vitest";
-import { copyPlain } from "../src/data/encoding/copy-plain.js";
+import { copyPlain } from "../src/data/encoding/copy-plain.ts";
 
 it("does not take a property of Object.prototype for a field of a value", () => {
   Object.assign(Object.prototype, { added: [] });

@@ -2,7 +2,7 @@ import { createNetworkFaults } from "@octopii/core";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it, vi } from "vitest";
 import { z } from "zod";
-import { defineModule, defineStore, type Store, table } from "../src/index.js";
+import { defineModule, defineStore, type Store, table } from "../src/index.ts";
 
 const base = defineModule({
   tables: { values: table<number, [string, number]>() },

@@ -1,7 +1,7 @@
 import * as core from "@octopii/core";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, expectTypeOf, it } from "vitest";
-import { defineStore, isRejection, Rejection, StoreRejection, table } from "../src/index.js";
+import { defineStore, isRejection, Rejection, StoreRejection, table } from "../src/index.ts";
 
 const data = { left: 0 };
 const refuse = (code: string): Rejection => new Rejection("No.", { code, data });

@@ -3,8 +3,8 @@ import { type } from "arktype";
 import * as v from "valibot";
 import { expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { validate } from "../src/definition/validate.js";
-import { defineStore } from "../src/index.js";
+import { validate } from "../src/definition/validate.ts";
+import { defineStore } from "../src/index.ts";
 
 /** Each converts a string, so that its input and its output have different types. */
 const schemas = {

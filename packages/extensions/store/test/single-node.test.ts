@@ -2,8 +2,8 @@ import { asNode, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, expect, it } from "vitest";
-import { createStoreNode, memoryEngine, startNode } from "../src/index.js";
-import { defineCounter } from "./remote/support.js";
+import { createStoreNode, memoryEngine, startNode } from "../src/index.ts";
+import { defineCounter } from "./remote/support.ts";
 
 beforeAll(() => prepareWalrus());
 

@@ -2,11 +2,11 @@ import { systemScheduler } from "@octopii/system";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
-import { encodeKey } from "../src/data/encoding/keys.js";
-import { CheckedRows, type RowsSnapshot } from "../src/data/machine/checked-rows.js";
-import { StoreMachine } from "../src/data/machine/store-machine.js";
-import { defineStore, type Engine, type EngineReader, memoryEngine, table } from "../src/index.js";
-import { createManualLog } from "./support/manual-log.js";
+import { encodeKey } from "../src/data/encoding/keys.ts";
+import { CheckedRows, type RowsSnapshot } from "../src/data/machine/checked-rows.ts";
+import { StoreMachine } from "../src/data/machine/store-machine.ts";
+import { defineStore, type Engine, type EngineReader, memoryEngine, table } from "../src/index.ts";
+import { createManualLog } from "./support/manual-log.ts";
 
 const dump = (engine: EngineReader) =>
   [...engine.range("", "\xff", false)].map(([key, value]) => key + value.join());

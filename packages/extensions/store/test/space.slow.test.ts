@@ -1,7 +1,7 @@
 import { members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { defineStore, memoryEngine, table } from "../src/index.js";
+import { defineStore, memoryEngine, table } from "../src/index.ts";
 
 const text = "x".repeat(1_000);
 const step = "x".repeat(15);

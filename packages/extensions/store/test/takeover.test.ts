@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it, vi } from "vitest";
-import { defineCounter } from "./remote/support.js";
+import { defineCounter } from "./remote/support.ts";
 
 it("proposes a new leader's first transaction without a round trip after a handover", async () => {
   const { run, leader, follower } = await startCluster(defineCounter(), {

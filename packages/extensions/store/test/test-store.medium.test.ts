@@ -2,9 +2,9 @@ import { readFile } from "node:fs/promises";
 import { noopLogger } from "@octopii/common";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
-import { defineStore, table } from "../src/index.js";
-import type { TestStoreOptions } from "../src/test-store/test-store.js";
-import { testStore } from "../src/testing.js";
+import { defineStore, table } from "../src/index.ts";
+import type { TestStoreOptions } from "../src/test-store/test-store.ts";
+import { testStore } from "../src/testing.ts";
 
 const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;

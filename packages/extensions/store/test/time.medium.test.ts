@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import type { TimerOptions } from "../src/definition/timers.js";
-import { defineStore, table } from "../src/index.js";
+import type { TimerOptions } from "../src/definition/timers.ts";
+import { defineStore, table } from "../src/index.ts";
 
 const dayMs = 86_400_000;
 const ids = [1, 2, 3];

@@ -8,8 +8,8 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-node";
 import { afterAll, beforeEach, expect, it } from "vitest";
-import { connect, defineStore, type Store, type Tracing } from "../src/index.js";
-import { openTelemetry } from "../src/opentelemetry/index.js";
+import { connect, defineStore, type Store, type Tracing } from "../src/index.ts";
+import { openTelemetry } from "../src/opentelemetry/index.ts";
 
 const exporter = new InMemorySpanExporter();
 new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();

@@ -1,5 +1,5 @@
 import type { Scheduler } from "@octopii/interfaces";
-import { isObject } from "./is-object.js";
+import { isObject } from "./is-object.ts";
 
 /** An operation that an `AbortSignal` can cancel. */
 export interface AbortListener {

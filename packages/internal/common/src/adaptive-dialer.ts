@@ -1,5 +1,5 @@
 import type { Clock, Connection, Scheduler, Timer, Transport } from "@octopii/interfaces";
-import { maxTimerMs } from "./options.js";
+import { maxTimerMs } from "./options.ts";
 
 /** The longest dial, as a multiple of `connectTimeoutMs`. */
 const maxFactor = 8;

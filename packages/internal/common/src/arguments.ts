@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { anObject, formatValue, type Rule, rule } from "./options.js";
+import { anObject, formatValue, type Rule, rule } from "./options.ts";
 
 type RuleTable = Readonly<Record<string, Rule>>;
 /** Makes the compiler require a rule for each option, so that a new one is not rejected. */

@@ -1,4 +1,4 @@
-import { isObject } from "./is-object.js";
+import { isObject } from "./is-object.ts";
 
 /** Whether `value` is a promise, including one of another realm or library. */
 export function isThenable(value: unknown): value is PromiseLike<unknown> {

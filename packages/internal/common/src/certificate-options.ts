@@ -1,7 +1,7 @@
-import { aPath, createArgumentError } from "./arguments.js";
-import { objectOrEmpty } from "./is-object.js";
-import { type Rule, rule } from "./options.js";
-import { containsSecret } from "./secret-prefix.js";
+import { aPath, createArgumentError } from "./arguments.ts";
+import { objectOrEmpty } from "./is-object.ts";
+import { type Rule, rule } from "./options.ts";
+import { containsSecret } from "./secret-prefix.ts";
 
 /** Accepts the `certificates` option of a node, a client or an RPC endpoint. */
 export const aCertificateSource: Rule = /* @__PURE__ */ rule(

@@ -1,6 +1,6 @@
-import { checkArgument } from "./arguments.js";
-import { isThenable } from "./awaitable.js";
-import { boolean, type Rule } from "./options.js";
+import { checkArgument } from "./arguments.ts";
+import { isThenable } from "./awaitable.ts";
+import { boolean, type Rule } from "./options.ts";
 
 /** Throws a `TypeError` if a callback that is not awaited has returned a promise. */
 export function refusePromise(

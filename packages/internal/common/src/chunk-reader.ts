@@ -1,4 +1,4 @@
-import { readU32, writeU32 } from "./bytes.js";
+import { readU32, writeU32 } from "./bytes.ts";
 
 /**
  * The most that is allocated up front for a declared length. Beyond it, the buffer grows as data

@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import { shareAcrossCopies } from "./share-across-copies.js";
+import { shareAcrossCopies } from "./share-across-copies.ts";
 
 const owners = /* @__PURE__ */ shareAcrossCopies(
   "stateMachineOwners.v1",

@@ -1,5 +1,5 @@
 import type { Clock } from "@octopii/interfaces";
-import { shareAcrossCopies } from "./share-across-copies.js";
+import { shareAcrossCopies } from "./share-across-copies.ts";
 
 /** The queueing delay that transfers may add to a connection: a quarter of a default Raft tick. */
 const targetDelayMs = 25;

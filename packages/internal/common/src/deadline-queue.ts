@@ -1,5 +1,5 @@
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
-import { maxTimerMs } from "./options.js";
+import { maxTimerMs } from "./options.ts";
 
 /** An item with a deadline. It stores its own heap index, so adding it allocates nothing. */
 export interface DeadlineEntry {

@@ -4,7 +4,7 @@ import type {
   CodedErrorGuard,
   CodedErrorOptions,
 } from "@octopii/interfaces";
-import { isObject, objectOrEmpty } from "./is-object.js";
+import { isObject, objectOrEmpty } from "./is-object.ts";
 
 /**
  * Creates the error class of a package.

@@ -5,7 +5,7 @@
  * to a locked directory is therefore counted here. The locks are released only if none is pending,
  * and none starts afterwards.
  */
-import { shareAcrossCopies } from "./share-across-copies.js";
+import { shareAcrossCopies } from "./share-across-copies.ts";
 
 const operations = /* @__PURE__ */ shareAcrossCopies("fileOperations.v1", () => ({
   pending: 0,

@@ -1,6 +1,6 @@
-import { objectOrEmpty } from "./is-object.js";
-import { formatValue } from "./options.js";
-import { isStandardSchema } from "./validate-input.js";
+import { objectOrEmpty } from "./is-object.ts";
+import { formatValue } from "./options.ts";
+import { isStandardSchema } from "./validate-input.ts";
 
 /**
  * Describes the mistake in a handler's `{ input, access, run }`, or returns null. The caller checks

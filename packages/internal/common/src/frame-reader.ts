@@ -1,5 +1,5 @@
-import { readU32, writeU32 } from "./bytes.js";
-import { allocateBytes, freeBytes } from "./free-bytes.js";
+import { readU32, writeU32 } from "./bytes.ts";
+import { allocateBytes, freeBytes } from "./free-bytes.ts";
 
 /** Each frame is preceded by its length: a little-endian u32 that does not count itself. */
 const prefixBytes = 4;

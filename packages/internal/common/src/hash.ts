@@ -1,4 +1,4 @@
-import { readU32 } from "./bytes.js";
+import { readU32 } from "./bytes.ts";
 
 /**
  * Adds a 32-bit word to a hash, with the round function of MurmurHash3. It is a bijection of

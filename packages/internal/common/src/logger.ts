@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
 import type { Logger } from "@octopii/interfaces";
-import { getMessageWithCause } from "./errors.js";
-import { escapeControls } from "./text.js";
+import { getMessageWithCause } from "./errors.ts";
+import { escapeControls } from "./text.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 

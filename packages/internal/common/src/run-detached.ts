@@ -1,5 +1,5 @@
 import { AsyncResource } from "node:async_hooks";
-import { shareAcrossCopies } from "./share-across-copies.js";
+import { shareAcrossCopies } from "./share-across-copies.ts";
 
 /**
  * The async context in which the first copy of this module was loaded. A later copy may be loaded

@@ -1,4 +1,4 @@
-import { onAbort } from "./abort.js";
+import { onAbort } from "./abort.ts";
 
 /** A counting semaphore that grants permits in request order. */
 export class Semaphore {

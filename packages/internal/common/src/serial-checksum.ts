@@ -1,4 +1,4 @@
-import { hashFnv1a } from "./hash.js";
+import { hashFnv1a } from "./hash.ts";
 
 const checksumDigits = 8;
 

@@ -1,7 +1,7 @@
-import { checkArgument } from "./arguments.js";
-import { isObject } from "./is-object.js";
-import { type Rule, rule } from "./options.js";
-import { claimOnce, openSource, takeSource } from "./take-source.js";
+import { checkArgument } from "./arguments.ts";
+import { isObject } from "./is-object.ts";
+import { type Rule, rule } from "./options.ts";
+import { claimOnce, openSource, takeSource } from "./take-source.ts";
 
 /** The messages of one direction of a streaming call. */
 export type Messages<Message> = Iterable<Message> | AsyncIterable<Message>;

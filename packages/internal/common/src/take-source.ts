@@ -1,10 +1,10 @@
 import { EventEmitter } from "node:events";
 import { Duplex, PassThrough, pipeline, Readable, Transform } from "node:stream";
-import { createArgumentError } from "./arguments.js";
-import { describeCause } from "./errors.js";
-import { isObject } from "./is-object.js";
-import { type Rule, rule } from "./options.js";
-import { shareAcrossCopies } from "./share-across-copies.js";
+import { createArgumentError } from "./arguments.ts";
+import { describeCause } from "./errors.ts";
+import { isObject } from "./is-object.ts";
+import { type Rule, rule } from "./options.ts";
+import { shareAcrossCopies } from "./share-across-copies.ts";
 
 /** Accepts an async iterable, which includes Node.js and web streams. */
 export const anAsyncIterable: Rule = /* @__PURE__ */ rule(

@@ -4,8 +4,8 @@ import type {
   TransportErrorCode,
   TransportError as TransportErrorShape,
 } from "@octopii/interfaces";
-import { defineError, getErrorCode } from "./errors.js";
-import { sanitizeText } from "./text.js";
+import { defineError, getErrorCode } from "./errors.ts";
+import { sanitizeText } from "./text.ts";
 
 /** The error class of the built-in transports. */
 export const TransportError: CodedErrorClass<TransportErrorShape> = /* @__PURE__ */ defineError(

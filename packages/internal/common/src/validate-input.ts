@@ -1,7 +1,7 @@
 import type { StandardSchema } from "@octopii/interfaces";
-import { isThenable } from "./awaitable.js";
-import { objectOrEmpty } from "./is-object.js";
-import { sanitizeText } from "./text.js";
+import { isThenable } from "./awaitable.ts";
+import { objectOrEmpty } from "./is-object.ts";
+import { sanitizeText } from "./text.ts";
 
 // These limits keep the issues within the 16 KiB of an error's details, whatever the input was.
 const maxIssueChars = 200;

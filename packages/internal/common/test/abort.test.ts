@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, it, vi } from "vitest";
-import { onAbort, Semaphore, toAbortError } from "../src/index.js";
+import { onAbort, Semaphore, toAbortError } from "../src/index.ts";
 
 describe("onAbort", () => {
   it("shares one event listener and removes it with the last callback", () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { formatAddress, parseAddress } from "../src/address.js";
+import { formatAddress, parseAddress } from "../src/address.ts";
 
 describe("parseAddress", () => {
   it.each([

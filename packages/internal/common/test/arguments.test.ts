@@ -7,7 +7,7 @@ import {
   checkDependencies,
   checkOptions,
   findOptionsError,
-} from "../src/index.js";
+} from "../src/index.ts";
 
 /** Passes a value that the types forbid. */
 const wrong = (value: unknown): never => value as never;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readU64, writeU64 } from "../src/index.js";
+import { readU64, writeU64 } from "../src/index.ts";
 
 test.each([
   0,

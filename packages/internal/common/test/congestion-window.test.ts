@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { TransferWindow } from "../src/index.js";
+import { TransferWindow } from "../src/index.ts";
 
 /** Sends for `durationMs` through a link with a queue, and measures its second half. */
 function send(bytesPerMs: number, roundTripMs: number, durationMs: number) {

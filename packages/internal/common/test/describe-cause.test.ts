@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { describeCause, getMessageWithCause } from "../src/index.js";
+import { describeCause, getMessageWithCause } from "../src/index.ts";
 
 const full = Object.assign(new Error("ENOSPC: no space left, write"), { code: "ENOSPC" });
 const cyclic = new Error("Loop.");

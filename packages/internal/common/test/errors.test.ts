@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { defineError, defineErrorGuard } from "../src/index.js";
+import { defineError, defineErrorGuard } from "../src/index.ts";
 
 const PlainError = defineError("PlainError");
 const FullError = defineError("FullError", { outcome: "failed", details: {} });

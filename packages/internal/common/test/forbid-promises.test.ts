@@ -1,6 +1,6 @@
 import { channel } from "node:diagnostics_channel";
 import { expect, it } from "vitest";
-import { forbidPromises } from "../src/index.js";
+import { forbidPromises } from "../src/index.ts";
 
 const send = async (): Promise<void> => undefined;
 

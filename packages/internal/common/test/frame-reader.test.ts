@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { addLengthPrefix, concatBytes, FrameReader } from "../src/index.js";
+import { addLengthPrefix, concatBytes, FrameReader } from "../src/index.ts";
 
 function read(reader: FrameReader, chunk: ArrayLike<number>): Uint8Array[] {
   const frames: Uint8Array[] = [];

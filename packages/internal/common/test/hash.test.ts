@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { hashBytes } from "../src/hash.js";
+import { hashBytes } from "../src/hash.ts";
 
 it.each([1, 63, 64, 79, 200])("detects every flipped bit in %i bytes, at any offset", (length) => {
   const bytes = Uint8Array.from({ length }, (_, at) => 7 * at);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { mergeOptions } from "../src/index.js";
+import { mergeOptions } from "../src/index.ts";
 
 it("keeps the nested defaults that the given options omit", () => {
   const defaults = { id: 1, members: [1, 2], backup: { directory: "a", keep: 1_000 } };

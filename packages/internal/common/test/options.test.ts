@@ -10,7 +10,7 @@ import {
   positive,
   type Rule,
   text,
-} from "../src/index.js";
+} from "../src/index.ts";
 
 describe("rules", () => {
   it.each<[string, Rule, unknown[], unknown[]]>([

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { quoteForShell, quoteStart } from "../src/index.js";
+import { quoteForShell, quoteStart } from "../src/index.ts";
 
 it.each([
   ["node-1.example:7000", "node-1.example:7000"],

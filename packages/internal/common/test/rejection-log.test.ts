@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { RejectionLog } from "../src/rejection-log.js";
+import { RejectionLog } from "../src/rejection-log.ts";
 
 describe("RejectionLog", () => {
   const createFixture = () => {

@@ -14,7 +14,7 @@ import {
   readWithPipeline,
 } from "@octopii/test-helpers/node-values";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
-import { callSucceeded, takeSource, withSource } from "../src/take-source.js";
+import { callSucceeded, takeSource, withSource } from "../src/take-source.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "octopii-sources-"));
 afterAll(() => rmSync(directory, { recursive: true }));

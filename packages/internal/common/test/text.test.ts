@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { getParentDirectory, sanitizeText } from "../src/index.js";
+import { getParentDirectory, sanitizeText } from "../src/index.ts";
 
 it("truncates text and replaces control characters", () => {
   expect(sanitizeText("a\r\n\u001bb\u202ecd", 7)).toBe("a b c");

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { TimeShare } from "../src/index.js";
+import { TimeShare } from "../src/index.ts";
 
 /** Returns how many steps of 1 ms run after each of the given durations of other work. */
 async function measureSlices(otherWorkMs: readonly number[], count = 1): Promise<number[]> {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { TurnShortcut } from "../src/index.js";
+import { TurnShortcut } from "../src/index.ts";
 
 /** Starts work that requests itself again. Returns a function that counts its runs in each turn. */
 function startLoop(workMs = 0) {

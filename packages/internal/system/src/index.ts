@@ -1,7 +1,7 @@
-export { isDirectoryLocked } from "./file-system/directory-lock.js";
-export type { FileJob, FileStep, StepResult } from "./file-system/file-steps.js";
-export { DirectLogFiles, type LogFiles, type LogStep } from "./file-system/log-files.js";
-export { startLogThread } from "./file-system/log-thread.js";
+export { isDirectoryLocked } from "./file-system/directory-lock.ts";
+export type { FileJob, FileStep, StepResult } from "./file-system/file-steps.ts";
+export { DirectLogFiles, type LogFiles, type LogStep } from "./file-system/log-files.ts";
+export { startLogThread } from "./file-system/log-thread.ts";
 export {
   rename,
   renameSync,
@@ -9,32 +9,32 @@ export {
   rmSync,
   tryRemoveSync,
   unlinkSync,
-} from "./file-system/retry-while-busy.js";
-export { withShortPath } from "./file-system/short-path.js";
-export { syncHandle } from "./file-system/sync-handle.js";
+} from "./file-system/retry-while-busy.ts";
+export { withShortPath } from "./file-system/short-path.ts";
+export { syncHandle } from "./file-system/sync-handle.ts";
 export {
   anchorPath,
   blockingFileSystem,
   isRealFileSystem,
   nodeFileSystem,
   resolvePath,
-} from "./file-system.js";
-export { isClusterWorker } from "./is-cluster-worker.js";
+} from "./file-system.ts";
+export { isClusterWorker } from "./is-cluster-worker.ts";
 export {
   createLineLogger,
   jsonLine,
   type LogLevel,
   logLevels,
   readLogSettings,
-} from "./line-logger.js";
-export { selectEvicted } from "./listeners/admit-connection.js";
-export { HandshakeQueue } from "./listeners/handshake-queue.js";
-export { createHttpServer, httpLimits, readBody } from "./listeners/http-server.js";
-export { QueuedSocket, type RawSocket } from "./listeners/queued-socket.js";
-export { systemMeasureMemory } from "./memory.js";
-export { onExit } from "./on-exit.js";
-export { systemRandom } from "./random.js";
-export { systemHostName, systemResolveHost } from "./resolve-host.js";
-export { runFileJob } from "./run-file-job.js";
-export { backgroundScheduler, systemClock, systemScheduler } from "./scheduler.js";
-export { admitLogLine, createDefaultLogger, createStdoutLogger, printToStderr } from "./stderr.js";
+} from "./line-logger.ts";
+export { selectEvicted } from "./listeners/admit-connection.ts";
+export { HandshakeQueue } from "./listeners/handshake-queue.ts";
+export { createHttpServer, httpLimits, readBody } from "./listeners/http-server.ts";
+export { QueuedSocket, type RawSocket } from "./listeners/queued-socket.ts";
+export { systemMeasureMemory } from "./memory.ts";
+export { onExit } from "./on-exit.ts";
+export { systemRandom } from "./random.ts";
+export { systemHostName, systemResolveHost } from "./resolve-host.ts";
+export { runFileJob } from "./run-file-job.ts";
+export { backgroundScheduler, systemClock, systemScheduler } from "./scheduler.ts";
+export { admitLogLine, createDefaultLogger, createStdoutLogger, printToStderr } from "./stderr.ts";

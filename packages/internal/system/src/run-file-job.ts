@@ -1,8 +1,8 @@
 import { shareAcrossCopies, trackFileOperation } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
-import { type FileJob, runSteps, type StepResult } from "./file-system/file-steps.js";
-import { FileThread, supportsFileThreads } from "./file-system/file-thread.js";
-import { isRealFileSystem } from "./file-system.js";
+import { type FileJob, runSteps, type StepResult } from "./file-system/file-steps.ts";
+import { FileThread, supportsFileThreads } from "./file-system/file-thread.ts";
+import { isRealFileSystem } from "./file-system.ts";
 
 /** Bounds the memory, since each thread has its own heap. */
 const maxThreads = 4;

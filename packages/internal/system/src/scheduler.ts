@@ -1,7 +1,7 @@
 import { scheduler } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
-import { checkNodeVersion } from "./check-node-version.js";
+import { checkNodeVersion } from "./check-node-version.ts";
 
 // Every package that uses the real disk or network also loads this module, before it does any I/O.
 checkNodeVersion();

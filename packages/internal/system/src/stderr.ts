@@ -1,7 +1,7 @@
 import type { Writable } from "node:stream";
 import { escapeLines, formatLogLine, shareAcrossCopies } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
-import { createLineLogger, type Format, jsonLine, readLogSettings } from "./line-logger.js";
+import { createLineLogger, type Format, jsonLine, readLogSettings } from "./line-logger.ts";
 
 /** Node.js would queue any amount for a pipe whose reader has stopped. */
 const maxPendingBytes = 1024 * 1024;

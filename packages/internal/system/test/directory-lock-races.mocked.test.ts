@@ -106,19 +106,19 @@ vi.mock("node:fs/promises", () => {
   };
 });
 
-vi.mock("../src/file-system/sync-handle.js", () => ({ syncHandle: async () => undefined }));
-vi.mock("../src/file-system/owner-state.js", () => ({
+vi.mock("../src/file-system/sync-handle.ts", () => ({ syncHandle: async () => undefined }));
+vi.mock("../src/file-system/owner-state.ts", () => ({
   ownLocation: async () => ({ pid: self.getStore()?.pid }),
   getFileId: () => "",
   getOwnerState: async (_: string, _path: string, { pid }: { pid: number }) =>
     sandbox.current?.living.has(pid) === true ? "alive" : "dead",
 }));
-vi.mock("../src/file-system/lock-beacon.js", () => ({
+vi.mock("../src/file-system/lock-beacon.ts", () => ({
   beaconPrefix: "lock.beacon.",
   holdBeacon: async () => ({ hasFile: false, close: () => undefined }),
   removeBeacon: async () => undefined,
 }));
-vi.mock("../src/file-system/ownership-check.js", () => ({
+vi.mock("../src/file-system/ownership-check.ts", () => ({
   OwnershipCheck: class {
     findLockPath = (): null => null;
     close(): void {
@@ -127,7 +127,7 @@ vi.mock("../src/file-system/ownership-check.js", () => ({
   },
 }));
 
-const { lockDirectory } = await import("../src/file-system/directory-lock.js");
+const { lockDirectory } = await import("../src/file-system/directory-lock.ts");
 
 interface Outcome {
   heldDirectories: number;

@@ -17,9 +17,9 @@ import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
-import { holdBeacon, probeBeacon } from "../src/file-system/lock-beacon.js";
-import { getFileId, ownLocation } from "../src/file-system/owner-state.js";
-import { nodeFileSystem as fileSystem } from "../src/index.js";
+import { holdBeacon, probeBeacon } from "../src/file-system/lock-beacon.ts";
+import { getFileId, ownLocation } from "../src/file-system/owner-state.ts";
+import { nodeFileSystem as fileSystem } from "../src/index.ts";
 
 let directory: string;
 beforeEach(async () => {

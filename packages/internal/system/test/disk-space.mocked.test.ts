@@ -1,6 +1,6 @@
 import { statfs } from "node:fs/promises";
 import { expect, it, vi } from "vitest";
-import { nodeFileSystem } from "../src/index.js";
+import { nodeFileSystem } from "../src/index.ts";
 
 vi.mock("node:fs/promises", { spy: true });
 

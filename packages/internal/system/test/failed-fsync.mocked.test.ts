@@ -3,8 +3,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { openBlockingFile } from "../src/file-system/blocking-file.js";
-import { openNodeFile } from "../src/file-system/node-file.js";
+import { openBlockingFile } from "../src/file-system/blocking-file.ts";
+import { openNodeFile } from "../src/file-system/node-file.ts";
 
 vi.mock("node:fs", async (importOriginal) => {
   const fs = await importOriginal<typeof import("node:fs")>();

@@ -16,7 +16,7 @@ describe.each(Object.entries(fakes))("under the fake timers of %s", (_name, enab
   it.each(["before", "after"])("runs the next turn if enabled %s the import", async (order) => {
     vi.resetModules();
     if (order === "before") enable();
-    const { systemScheduler } = await import("../src/scheduler.js");
+    const { systemScheduler } = await import("../src/scheduler.ts");
     if (order === "after") enable();
     const turn = new Promise((resolve) => systemScheduler.nextTurn(() => resolve("ran")));
     expect(await turn).toBe("ran");
@@ -27,7 +27,7 @@ it("runs the next turn in an environment without a global setImmediate", async (
   vi.resetModules();
   vi.stubGlobal("setImmediate", undefined);
   onTestFinished(() => void vi.unstubAllGlobals());
-  const { systemScheduler } = await import("../src/scheduler.js");
+  const { systemScheduler } = await import("../src/scheduler.ts");
   const turn = new Promise((resolve) => systemScheduler.nextTurn(() => resolve("ran")));
   expect(await turn).toBe("ran");
 });

@@ -1,9 +1,9 @@
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { type FileJob, type FileStep, runSteps } from "../src/file-system/file-steps.js";
-import { FileThread } from "../src/file-system/file-thread.js";
-import { nodeFileSystem, runFileJob } from "../src/index.js";
+import { type FileJob, type FileStep, runSteps } from "../src/file-system/file-steps.ts";
+import { FileThread } from "../src/file-system/file-thread.ts";
+import { nodeFileSystem, runFileJob } from "../src/index.ts";
 
 beforeEach(({ skip }) => skip(process.platform === "win32", "Windows uses no file thread"));
 

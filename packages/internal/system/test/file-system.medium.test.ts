@@ -3,8 +3,8 @@ import { mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
 import { devNull, tmpdir } from "node:os";
 import type { File } from "@octopii/interfaces";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { skipBytes, takeWritablePrefix } from "../src/file-system/node-file.js";
-import { blockingFileSystem, nodeFileSystem as fileSystem } from "../src/index.js";
+import { skipBytes, takeWritablePrefix } from "../src/file-system/node-file.ts";
+import { blockingFileSystem, nodeFileSystem as fileSystem } from "../src/index.ts";
 
 let directory: string;
 beforeEach(async () => {

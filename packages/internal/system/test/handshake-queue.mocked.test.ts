@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { HandshakeQueue, type QueuedSocket } from "../src/index.js";
+import { HandshakeQueue, type QueuedSocket } from "../src/index.ts";
 
 afterEach(() => vi.useRealTimers());
 

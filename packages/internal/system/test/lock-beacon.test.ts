@@ -1,8 +1,8 @@
 import { copyFile, mkdtemp, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { holdBeacon, removeBeacon } from "../src/file-system/lock-beacon.js";
-import { nodeFileSystem as fileSystem } from "../src/index.js";
+import { holdBeacon, removeBeacon } from "../src/file-system/lock-beacon.ts";
+import { nodeFileSystem as fileSystem } from "../src/index.ts";
 
 let directory: string;
 beforeEach(async () => {

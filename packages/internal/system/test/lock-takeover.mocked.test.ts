@@ -1,11 +1,11 @@
 import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { lockDirectory } from "../src/file-system/directory-lock.js";
-import { holdBeacon, probeBeacon, removeBeacon } from "../src/file-system/lock-beacon.js";
-import { ownLocation } from "../src/file-system/owner-state.js";
+import { lockDirectory } from "../src/file-system/directory-lock.ts";
+import { holdBeacon, probeBeacon, removeBeacon } from "../src/file-system/lock-beacon.ts";
+import { ownLocation } from "../src/file-system/owner-state.ts";
 
-vi.mock("../src/file-system/lock-beacon.js", { spy: true });
+vi.mock("../src/file-system/lock-beacon.ts", { spy: true });
 
 let directory: string;
 beforeEach(async () => {

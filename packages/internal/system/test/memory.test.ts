@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 it("measures the heap against the last --max-old-space-size, and the resident set", async () => {
   // The module reads the limits once.
   vi.resetModules();
-  const { systemMeasureMemory } = await import("../src/memory.js");
+  const { systemMeasureMemory } = await import("../src/memory.ts");
   vi.stubEnv("NODE_OPTIONS", "--max-old-space-size=32 --max_old_space_size=64");
   const { execArgv } = process;
   process.execArgv = [];

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, expect, test } from "vitest";
-import { lockFlags } from "../src/file-system/lock-beacon.js";
-import { nodeFileSystem as fileSystem } from "../src/index.js";
+import { lockFlags } from "../src/file-system/lock-beacon.ts";
+import { nodeFileSystem as fileSystem } from "../src/index.ts";
 
 let directory: string;
 const at = (name: string): string => join(directory, name);

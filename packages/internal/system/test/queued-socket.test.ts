@@ -1,6 +1,6 @@
 import { PassThrough } from "node:stream";
 import { expect, it } from "vitest";
-import { HandshakeQueue, QueuedSocket } from "../src/index.js";
+import { HandshakeQueue, QueuedSocket } from "../src/index.ts";
 
 it("ends a handshake at its size limit, even if the reader frees each chunk", async () => {
   const queue = new HandshakeQueue();

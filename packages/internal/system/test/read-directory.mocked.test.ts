@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { WorkerOptions } from "node:worker_threads";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { nodeFileSystem } from "../src/file-system.js";
+import { nodeFileSystem } from "../src/file-system.ts";
 
 vi.mock("node:fs/promises", async (importOriginal) => {
   const original = await importOriginal<typeof import("node:fs/promises")>();

@@ -2,7 +2,7 @@ import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { openNodeFile } from "../src/file-system/node-file.js";
+import { openNodeFile } from "../src/file-system/node-file.ts";
 
 it("uses a function of node:fs that was replaced after the import", async () => {
   const open = vi.spyOn(fs, "open");

@@ -1,7 +1,7 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { systemResolveHost } from "../src/resolve-host.js";
+import { systemResolveHost } from "../src/resolve-host.ts";
 
 const { system, lookup } = vi.hoisted(() => ({
   system: { files: {} as Record<string, string>, server: "", timeout: 0, requested: {} },

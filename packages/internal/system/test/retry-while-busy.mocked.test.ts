@@ -1,6 +1,6 @@
 import { chmodSync, lstatSync } from "node:fs";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { nodeFileSystem, renameSync, rm, rmSync, unlinkSync } from "../src/index.js";
+import { nodeFileSystem, renameSync, rm, rmSync, unlinkSync } from "../src/index.ts";
 
 const { systemCall, wait } = vi.hoisted(() => ({ systemCall: vi.fn(), wait: vi.fn() }));
 vi.mock("node:timers/promises", () => ({ setTimeout: wait }));

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { systemScheduler } from "../src/scheduler.js";
+import { systemScheduler } from "../src/scheduler.ts";
 
 it("runs an overdue timer without the negative delay that Node.js warns about", async () => {
   const setTimeoutSpy = vi.spyOn(globalThis, "setTimeout");

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { PassThrough } from "node:stream";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { printToStderr } from "../src/index.js";
+import { printToStderr } from "../src/index.ts";
 
 it("bounds the pending output of a blocked stderr, and reports the dropped lines", async () => {
   const stderr = new PassThrough();

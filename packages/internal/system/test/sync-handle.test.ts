@@ -2,7 +2,7 @@ import { mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { nodeFileSystem } from "../src/index.js";
+import { nodeFileSystem } from "../src/index.ts";
 
 it("locks and syncs a directory without the FileHandle methods that Yarn lacks", async () => {
   const directory = await mkdtemp(join(tmpdir(), "octopii-sync-"));

@@ -2,9 +2,9 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, it, onTestFinished } from "vitest";
-import { findProgram } from "../../../../tools/shared/find-program.js";
-import { ThreadQuota } from "../src/file-system/thread-quota.js";
-import { nodeFileSystem } from "../src/index.js";
+import { findProgram } from "../../../../tools/shared/find-program.ts";
+import { ThreadQuota } from "../src/file-system/thread-quota.ts";
+import { nodeFileSystem } from "../src/index.ts";
 
 it("leaves threads for other files while system calls hang", async ({ skip }) => {
   skip(process.platform === "win32", "Windows has no FIFOs.");

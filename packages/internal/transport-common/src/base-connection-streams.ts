@@ -1,8 +1,8 @@
 import { TransportError } from "@octopii/common";
 import type { TlsTransportConfig } from "@octopii/interfaces";
-import type { BaseStream } from "./base-stream.js";
-import type { BaseStreamTable } from "./base-stream-table.js";
-import type { StreamBacklog } from "./stream-backlog.js";
+import type { BaseStream } from "./base-stream.ts";
+import type { BaseStreamTable } from "./base-stream-table.ts";
+import type { StreamBacklog } from "./stream-backlog.ts";
 
 /** How many local streams of each kind may wait for the peer's credit on one connection. */
 const maxWaitingStreams = 4_096;

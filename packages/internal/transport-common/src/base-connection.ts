@@ -16,12 +16,12 @@ import type {
   Stream,
   TlsTransportConfig,
 } from "@octopii/interfaces";
-import { callIdentify } from "./call-identify.js";
-import { findPeerProblem } from "./certificate-policy.js";
-import { transportCodes, truncateReason, validateApplicationCode } from "./close.js";
-import type { TransportContext } from "./context.js";
-import { StreamBacklog } from "./stream-backlog.js";
-import type { TrustStore } from "./trust-store.js";
+import { callIdentify } from "./call-identify.ts";
+import { findPeerProblem } from "./certificate-policy.ts";
+import { transportCodes, truncateReason, validateApplicationCode } from "./close.ts";
+import type { TransportContext } from "./context.ts";
+import { StreamBacklog } from "./stream-backlog.ts";
+import type { TrustStore } from "./trust-store.ts";
 
 /** The operations that a connection calls on the listener or socket that owns it. */
 export interface ConnectionOwner<Config extends TlsTransportConfig> {

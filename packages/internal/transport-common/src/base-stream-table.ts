@@ -1,4 +1,4 @@
-import type { BaseStream } from "./base-stream.js";
+import type { BaseStream } from "./base-stream.ts";
 
 /** 0 for bidirectional streams, 1 for unidirectional ones. Each kind has its own IDs and credit. */
 export type StreamKind = 0 | 1;

@@ -30,12 +30,12 @@ import type {
   TransportDependencies,
 } from "@octopii/interfaces";
 import { systemClock, systemRandom, systemResolveHost, systemScheduler } from "@octopii/system";
-import type { BaseConnection } from "./base-connection.js";
-import type { TransportContext } from "./context.js";
-import { validateCredentials } from "./credentials.js";
-import { Dial } from "./dial.js";
-import { TrustStore } from "./trust-store.js";
-import { watchExpiry } from "./watch-expiry.js";
+import type { BaseConnection } from "./base-connection.ts";
+import type { TransportContext } from "./context.ts";
+import { validateCredentials } from "./credentials.ts";
+import { Dial } from "./dial.ts";
+import { TrustStore } from "./trust-store.ts";
+import { watchExpiry } from "./watch-expiry.ts";
 
 /** The limit of macOS, which is the lowest. A longer path fails there with EINVAL. */
 const maxSocketPathBytes = 103;

@@ -1,5 +1,5 @@
 import type { Clock, Logger, Random, Scheduler, TlsTransportConfig } from "@octopii/interfaces";
-import type { TrustStore } from "./trust-store.js";
+import type { TrustStore } from "./trust-store.ts";
 
 /** The configuration and dependencies of one transport, shared by all of its connections. */
 export interface TransportContext<Config extends TlsTransportConfig = TlsTransportConfig> {

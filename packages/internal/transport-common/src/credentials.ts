@@ -7,8 +7,8 @@ import {
   findIssuers,
   isSelfSigned,
   quoteSubject,
-} from "./certificate-policy.js";
-import { getExpiry, getStart } from "./io/validity.js";
+} from "./certificate-policy.ts";
+import { getExpiry, getStart } from "./io/validity.ts";
 
 /**
  * Checks that the credentials parse, that the key matches the certificate, and that peers can

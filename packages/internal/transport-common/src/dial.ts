@@ -6,10 +6,10 @@ import type {
   ResolvedHost,
   Timer,
 } from "@octopii/interfaces";
-import type { BaseConnection } from "./base-connection.js";
-import { transportCodes } from "./close.js";
-import type { TransportContext } from "./context.js";
-import { closes } from "./standard-closes.js";
+import type { BaseConnection } from "./base-connection.ts";
+import { transportCodes } from "./close.ts";
+import type { TransportContext } from "./context.ts";
+import { closes } from "./standard-closes.ts";
 
 /**
  * One call of `connect()`. It settles when a connection opens or fails, the timeout expires, the

@@ -4,8 +4,8 @@
  * @packageDocumentation
  */
 
-export { BaseConnection, type ConnectionOwner } from "./base-connection.js";
-export { BaseConnectionStreams, type StreamsOwner } from "./base-connection-streams.js";
+export { BaseConnection, type ConnectionOwner } from "./base-connection.ts";
+export { BaseConnectionStreams, type StreamsOwner } from "./base-connection-streams.ts";
 export {
   BaseStream,
   isProtocolName,
@@ -14,10 +14,10 @@ export {
   type StreamError,
   type StreamOwner,
   validateProtocolName,
-} from "./base-stream.js";
-export { BaseStreamTable, getStreamKind, type StreamKind } from "./base-stream-table.js";
-export { BaseTransport, isWildcard, parseSocketAddress } from "./base-transport.js";
-export { callIdentify } from "./call-identify.js";
+} from "./base-stream.ts";
+export { BaseStreamTable, getStreamKind, type StreamKind } from "./base-stream-table.ts";
+export { BaseTransport, isWildcard, parseSocketAddress } from "./base-transport.ts";
+export { callIdentify } from "./call-identify.ts";
 export {
   maxApplicationCode,
   maxReasonBytes,
@@ -25,23 +25,23 @@ export {
   transportCodes,
   truncateReason,
   validateApplicationCode,
-} from "./close.js";
-export type { TransportContext } from "./context.js";
-export { validateCredentials } from "./credentials.js";
-export { createDialError, Dial } from "./dial.js";
+} from "./close.ts";
+export type { TransportContext } from "./context.ts";
+export { validateCredentials } from "./credentials.ts";
+export { createDialError, Dial } from "./dial.ts";
 export {
   FrameReceiver,
   type MultiplexerParts,
   noHello,
   type ReceiveLimits,
-} from "./multiplexer/frame-receiver.js";
-export { type FrameFormat, FrameSender } from "./multiplexer/frame-sender.js";
+} from "./multiplexer/frame-receiver.ts";
+export { type FrameFormat, FrameSender } from "./multiplexer/frame-sender.ts";
 export {
   FramedStreams,
   type FramedStreamsOwner,
   FramedStreamTable,
-} from "./multiplexer/framed-streams.js";
-export { resolveTransportOptions, sharedTable } from "./options.js";
-export { SendQueue } from "./send-queue.js";
-export { closes } from "./standard-closes.js";
-export { StreamBacklog } from "./stream-backlog.js";
+} from "./multiplexer/framed-streams.ts";
+export { resolveTransportOptions, sharedTable } from "./options.ts";
+export { SendQueue } from "./send-queue.ts";
+export { closes } from "./standard-closes.ts";
+export { StreamBacklog } from "./stream-backlog.ts";

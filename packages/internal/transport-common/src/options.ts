@@ -8,7 +8,7 @@ import {
   text,
 } from "@octopii/common";
 import type { TlsTransportConfig, TlsTransportOptions } from "@octopii/interfaces";
-import { maxSendBufferBytes } from "./base-stream.js";
+import { maxSendBufferBytes } from "./base-stream.ts";
 
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;

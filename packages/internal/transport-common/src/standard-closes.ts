@@ -1,5 +1,5 @@
 import type { ConnectionClose } from "@octopii/interfaces";
-import { transportCodes } from "./close.js";
+import { transportCodes } from "./close.ts";
 
 /** Closes that either transport can initiate. */
 export const closes: Readonly<

@@ -1,7 +1,7 @@
 import { isThenable, returnToBacklog } from "@octopii/common";
 import type { Scheduler, Stream } from "@octopii/interfaces";
-import type { BaseStream } from "./base-stream.js";
-import { transportCodes } from "./close.js";
+import type { BaseStream } from "./base-stream.ts";
+import { transportCodes } from "./close.ts";
 
 /**
  * Passes the peer's streams to `onStream`, in order. While that is null, they wait if the promise

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { findPemCertificates } from "@octopii/common";
-import { isSelfSigned } from "./certificate-policy.js";
-import { getExpiry } from "./io/validity.js";
+import { isSelfSigned } from "./certificate-policy.ts";
+import { getExpiry } from "./io/validity.ts";
 
 /**
  * The authorities that a transport trusts. TLS verifies a peer only during the handshake, so open

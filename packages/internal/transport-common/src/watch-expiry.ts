@@ -2,8 +2,8 @@ import { X509Certificate } from "node:crypto";
 import { findPemCertificates, getExpiringMs, shareAcrossCopies } from "@octopii/common";
 import type { Clock, Logger, Timer } from "@octopii/interfaces";
 import { backgroundScheduler, printToStderr } from "@octopii/system";
-import { quoteSubject } from "./certificate-policy.js";
-import { getExpiry, getStart } from "./io/validity.js";
+import { quoteSubject } from "./certificate-policy.ts";
+import { getExpiry, getStart } from "./io/validity.ts";
 
 /** Timers do not follow the wall clock when it is set, or while the machine sleeps. */
 const maxCheckIntervalMs = 60 * 60 * 1000;

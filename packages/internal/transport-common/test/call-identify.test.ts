@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { callIdentify } from "../src/call-identify.js";
+import { callIdentify } from "../src/call-identify.ts";
 
 it.each([undefined, true, { accepted: Promise.resolve(false) }])(
   "rejects the peer if identify() returns %o",

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { truncateReason } from "../src/close.js";
+import { truncateReason } from "../src/close.ts";
 
 describe("truncateReason", () => {
   it("does not split a character", () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { ReceiveQueue } from "../src/multiplexer/receive-queue.js";
+import { ReceiveQueue } from "../src/multiplexer/receive-queue.ts";
 
 describe("ReceiveQueue", () => {
   it("copies a small slice of a record, even from a Buffer", () => {

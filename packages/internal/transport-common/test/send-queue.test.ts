@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { SendQueue } from "../src/send-queue.js";
+import { SendQueue } from "../src/send-queue.ts";
 
 describe("SendQueue", () => {
   const piece = fc.oneof(

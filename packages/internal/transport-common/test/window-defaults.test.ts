@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { resolveTransportOptions, sharedTable } from "../src/options.js";
+import { resolveTransportOptions, sharedTable } from "../src/options.ts";
 
 it.each([
   ["connectionWindowBytes", 100_000],

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { findDraft } from "../src/drafts/scope.js";
-import { applyDelta } from "../src/index.js";
-import { unchanged } from "../src/state/delta.js";
-import { describeExactly, separate } from "./support/random-handler.js";
-import { openQuery, record, store } from "./support/states.js";
+import { findDraft } from "../src/drafts/scope.ts";
+import { applyDelta } from "../src/index.ts";
+import { unchanged } from "../src/state/delta.ts";
+import { describeExactly, separate } from "./support/random-handler.ts";
+import { openQuery, record, store } from "./support/states.ts";
 
 type Row = { inner: { text: string; count: number; at: Date } };
 type State = { rows: Row[]; kept: unknown[] };

@@ -1,8 +1,8 @@
 import { runInNewContext } from "node:vm";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { applyDelta, cloneState, hashState, readState } from "../src/index.js";
-import { unchanged } from "../src/state/delta.js";
-import { openQuery, record, store } from "./support/states.js";
+import { applyDelta, cloneState, hashState, readState } from "../src/index.ts";
+import { unchanged } from "../src/state/delta.ts";
+import { openQuery, record, store } from "./support/states.ts";
 
 type State = { at: Date; dates: Date[] };
 const setters = Object.getOwnPropertyNames(Date.prototype).filter((name) => name.startsWith("set"));

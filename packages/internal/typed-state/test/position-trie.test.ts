@@ -1,6 +1,6 @@
 import { createRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { minPosition, type Placed, PositionTrie } from "../src/state/position-trie.js";
+import { minPosition, type Placed, PositionTrie } from "../src/state/position-trie.ts";
 
 type Random = ReturnType<typeof createRandom>;
 type Version = readonly [trie: PositionTrie<Placed>, model: Map<number, Placed>];

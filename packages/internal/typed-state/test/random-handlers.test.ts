@@ -1,8 +1,8 @@
 // A short run of the generator. core's plain-collections test runs it longer, on whole replicas.
 import { expect, it } from "vitest";
-import { compareWithPlain } from "./support/compare-with-plain.js";
-import { RandomHandler } from "./support/random-handler.js";
-import { ScanningHandler } from "./support/scanning-handler.js";
+import { compareWithPlain } from "./support/compare-with-plain.ts";
+import { RandomHandler } from "./support/random-handler.ts";
+import { ScanningHandler } from "./support/scanning-handler.ts";
 
 /** To try other seeds, set this variable to a range such as `100-2000`. */
 const [first = 1, last = 0] = process.env.OCTOPII_TEST_SEEDS?.split("-").map(Number) ?? [];

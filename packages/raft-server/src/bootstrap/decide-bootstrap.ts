@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { StorageIdentity, StorageReport } from "../network/peers/known-peers.js";
+import type { StorageIdentity, StorageReport } from "../network/peers/known-peers.ts";
 
 /**
  * What a node that has never voted knows about itself and the other initial members.

@@ -1,7 +1,7 @@
 import type { NodeId, Timer } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
-import { RaftServerError } from "../errors.js";
-import type { MemberParts } from "../member/member-parts.js";
+import { RaftServerError } from "../errors.ts";
+import type { MemberParts } from "../member/member-parts.ts";
 
 const maxListenMs = 3_000;
 /** A member dials a missing one at least once in two backoffs, so it dials about three times. */

@@ -8,9 +8,9 @@ import {
   listMembers,
 } from "@octopii/raft";
 import { changeRejected, replayMembership } from "@octopii/raft/internal";
-import { RaftServerError } from "../errors.js";
-import { AddressBook } from "../membership/address-book.js";
-import type { BootstrapConfig, MemberDiscovery } from "./bootstrapper.js";
+import { RaftServerError } from "../errors.ts";
+import { AddressBook } from "../membership/address-book.ts";
+import type { BootstrapConfig, MemberDiscovery } from "./bootstrapper.ts";
 
 /** What a data directory shows about the members of its cluster. */
 interface StoredMembership {

@@ -1,7 +1,7 @@
 import { hashFnv1a, ifMissing, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
 import type { FileSystem, Logger, Scheduler } from "@octopii/interfaces";
 import type { RaftNode } from "@octopii/raft";
-import { withFile } from "../storage/files.js";
+import { withFile } from "../storage/files.ts";
 
 /** `index u64, checksum u32`, little-endian. */
 const markerBytes = 12;

@@ -1,14 +1,14 @@
 import { getErrorCode, getErrorMessage } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { type LogContents, repairWalrus } from "@octopii/walrus/tools";
-import { mismatchError, type RaftServerError } from "../errors.js";
-import { decodeEntry } from "../storage/entry-record.js";
-import { listDirectory, withFile } from "../storage/files.js";
-import { memberGroup } from "../storage/member-group.js";
-import { parseSnapshotName, type SnapshotError } from "../storage/snapshot-format.js";
-import { readSnapshotChunks } from "../storage/snapshot-reader.js";
-import { entryTopic } from "../storage/wal-log-storage.js";
-import type { OldDataCheck, StorageContext } from "./storage-context.js";
+import { mismatchError, type RaftServerError } from "../errors.ts";
+import { decodeEntry } from "../storage/entry-record.ts";
+import { listDirectory, withFile } from "../storage/files.ts";
+import { memberGroup } from "../storage/member-group.ts";
+import { parseSnapshotName, type SnapshotError } from "../storage/snapshot-format.ts";
+import { readSnapshotChunks } from "../storage/snapshot-reader.ts";
+import { entryTopic } from "../storage/wal-log-storage.ts";
+import type { OldDataCheck, StorageContext } from "./storage-context.ts";
 
 /** Stored data is intact, but has a format that this release cannot convert. */
 export class OldFormatError extends Error {

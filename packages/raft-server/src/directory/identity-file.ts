@@ -1,8 +1,8 @@
 import { hashFnv1a } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
-import { mismatchError } from "../errors.js";
-import { readTextFile, replaceTextFile } from "../storage/files.js";
-import { createOldDirectoryError, OldFormatError } from "./check-old-directory.js";
+import { mismatchError } from "../errors.ts";
+import { readTextFile, replaceTextFile } from "../storage/files.ts";
+import { createOldDirectoryError, OldFormatError } from "./check-old-directory.ts";
 
 /** The file that records the owner of a data directory. */
 export const identityFile = "node.json";

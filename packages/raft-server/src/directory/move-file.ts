@@ -1,6 +1,6 @@
 import { getErrorCode, getErrorMessage, ifMissing } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
-import { RaftServerError } from "../errors.js";
+import { RaftServerError } from "../errors.ts";
 
 interface Move {
   /** The folder that has the file. */

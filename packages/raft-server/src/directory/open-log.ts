@@ -9,13 +9,13 @@ import {
 import type { WriteAheadLog } from "@octopii/interfaces";
 import { isRaftError } from "@octopii/raft";
 import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
-import { mismatchError } from "../errors.js";
-import { getLogLimits, type LogLimits } from "../storage/log-limits.js";
-import { hasHardState } from "../storage/wal-log-storage.js";
-import { adaptCustomLog } from "./adapt-custom-log.js";
-import type { DataDirectory } from "./data-directory.js";
-import { customLogFolder } from "./quarantine.js";
-import type { OpenLog, StorageContext } from "./storage-context.js";
+import { mismatchError } from "../errors.ts";
+import { getLogLimits, type LogLimits } from "../storage/log-limits.ts";
+import { hasHardState } from "../storage/wal-log-storage.ts";
+import { adaptCustomLog } from "./adapt-custom-log.ts";
+import type { DataDirectory } from "./data-directory.ts";
+import { customLogFolder } from "./quarantine.ts";
+import type { OpenLog, StorageContext } from "./storage-context.ts";
 
 /** A member's open log. It holds the lock that keeps other processes out of the data directory. */
 export interface OpenedLog {

@@ -1,7 +1,7 @@
 import type { FileSystem } from "@octopii/interfaces";
-import { listDirectory } from "../storage/files.js";
-import { identityFile } from "./identity-file.js";
-import { moveFile } from "./move-file.js";
+import { listDirectory } from "../storage/files.ts";
+import { identityFile } from "./identity-file.ts";
+import { moveFile } from "./move-file.ts";
 
 /** The number of folders that are kept. */
 const maxFolders = 3;

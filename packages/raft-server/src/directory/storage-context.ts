@@ -10,7 +10,7 @@ import type {
 } from "@octopii/interfaces";
 import type { Entry } from "@octopii/raft";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
+import { FileSnapshotStorage } from "../storage/file-snapshot-storage.ts";
 
 /** Names a member and its files. */
 export interface StorageOptions {

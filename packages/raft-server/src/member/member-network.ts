@@ -1,12 +1,12 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import type { PeerNetwork } from "@octopii/raft";
-import type { ClusterView } from "../membership/guard-network.js";
-import { guardNetwork, SenderGuard } from "../membership/guard-network.js";
-import { memberListProtocol, sendMemberList } from "../membership/member-list.js";
-import { Peers } from "../network/peers/peers.js";
-import { getLogLimits, maxSharedFrameBytes } from "../storage/log-limits.js";
-import type { MemberContext, MemberLayer, Replica } from "./member.js";
-import type { MemberParts } from "./member-parts.js";
+import type { ClusterView } from "../membership/guard-network.ts";
+import { guardNetwork, SenderGuard } from "../membership/guard-network.ts";
+import { memberListProtocol, sendMemberList } from "../membership/member-list.ts";
+import { Peers } from "../network/peers/peers.ts";
+import { getLogLimits, maxSharedFrameBytes } from "../storage/log-limits.ts";
+import type { MemberContext, MemberLayer, Replica } from "./member.ts";
+import type { MemberParts } from "./member-parts.ts";
 
 /** A generous bound on the headers around the entries of a message. */
 const headerBytes = 64 * 1024;

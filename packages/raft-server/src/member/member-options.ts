@@ -13,10 +13,10 @@ import {
 } from "@octopii/common";
 import type { RaftNodeOptions } from "@octopii/raft";
 import { resolveRaftNodeOptions } from "@octopii/raft/internal";
-import type { StorageOptions } from "../directory/storage-context.js";
-import { anAddress } from "../membership/address-rule.js";
-import type { MemberAddress } from "../network/peers/peers.js";
-import { maxSharedFrameBytes } from "../storage/log-limits.js";
+import type { StorageOptions } from "../directory/storage-context.ts";
+import { anAddress } from "../membership/address-rule.ts";
+import type { MemberAddress } from "../network/peers/peers.ts";
+import { maxSharedFrameBytes } from "../storage/log-limits.ts";
 
 /** The options of a member, including those of its Raft node. */
 export interface RaftServerOptions extends StorageOptions, RaftNodeOptions {

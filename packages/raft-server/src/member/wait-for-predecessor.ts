@@ -1,6 +1,6 @@
 import { hasTransportCode, objectOrEmpty, sleep } from "@octopii/common";
 import { isClusterWorker, isDirectoryLocked, isRealFileSystem } from "@octopii/system";
-import type { MemberContext, MemberLayer, Replica } from "./member.js";
+import type { MemberContext, MemberLayer, Replica } from "./member.ts";
 
 /** Covers pm2's 3 s before it stops the old worker, 15 s for its requests, and 8 s to close. */
 const maxWaitMs = 30_000;

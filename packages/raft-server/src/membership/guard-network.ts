@@ -1,8 +1,8 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Message, PeerNetwork } from "@octopii/raft";
-import type { Bootstrapper } from "../bootstrap/bootstrapper.js";
-import type { MemberParts } from "../member/member-parts.js";
-import { fetchMemberList, type MemberList } from "./member-list.js";
+import type { Bootstrapper } from "../bootstrap/bootstrapper.ts";
+import type { MemberParts } from "../member/member-parts.ts";
+import { fetchMemberList, type MemberList } from "./member-list.ts";
 
 /** The member's view of its cluster. */
 export type ClusterView = Pick<Bootstrapper, "clusterId" | "onOtherCluster">;

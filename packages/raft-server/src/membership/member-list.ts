@@ -7,7 +7,7 @@ import {
   listMembers,
   type RaftStatus,
 } from "@octopii/raft";
-import { FrameStream } from "../network/frame-stream.js";
+import { FrameStream } from "../network/frame-stream.ts";
 
 /**
  * The protocol on which a member returns its configuration. The request is empty. The response is

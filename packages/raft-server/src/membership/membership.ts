@@ -2,8 +2,8 @@ import { checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers, type RaftNode } from "@octopii/raft";
 import { changeRejected } from "@octopii/raft/internal";
-import type { AddressBook } from "./address-book.js";
-import { anAddress } from "./address-rule.js";
+import type { AddressBook } from "./address-book.ts";
+import { anAddress } from "./address-rule.ts";
 
 /**
  * Membership changes that replicate an address. Call them on the leader. They wait and fail like

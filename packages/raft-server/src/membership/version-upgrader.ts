@@ -1,8 +1,8 @@
 import type { NodeId, Scheduler, Timer } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
-import type { MemberParts } from "../member/member-parts.js";
-import type { AnnouncedVersions } from "../network/peers/known-peers.js";
-import { encodeVersionContext } from "./cluster-version.js";
+import type { MemberParts } from "../member/member-parts.ts";
+import type { AnnouncedVersions } from "../network/peers/known-peers.ts";
+import { encodeVersionContext } from "./cluster-version.ts";
 
 const pollMs = 250;
 

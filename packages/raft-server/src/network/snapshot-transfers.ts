@@ -14,7 +14,7 @@ import {
   type InstallSnapshot,
   type PeerReceiver,
 } from "@octopii/raft";
-import { FrameStream } from "./frame-stream.js";
+import { FrameStream } from "./frame-stream.ts";
 
 /**
  * The protocol name and version of a stream that carries one snapshot, in length-prefixed frames.

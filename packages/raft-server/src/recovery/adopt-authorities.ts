@@ -5,9 +5,9 @@ import {
   identityFile,
   readIdentity,
   writeIdentity,
-} from "../directory/identity-file.js";
-import type { StorageOptions } from "../directory/storage-context.js";
-import { isRaftServerError, mismatchError, RaftServerError } from "../errors.js";
+} from "../directory/identity-file.ts";
+import type { StorageOptions } from "../directory/storage-context.ts";
+import { isRaftServerError, mismatchError, RaftServerError } from "../errors.ts";
 
 /**
  * Atomically replaces the authorities that a stopped member's directory has recorded. The directory

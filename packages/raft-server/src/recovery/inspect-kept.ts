@@ -1,6 +1,6 @@
 import type { Entry, Index, LogStorage, SnapshotStorage } from "@octopii/raft";
-import type { DirectoryOwner } from "../directory/storage-context.js";
-import { memberGroup } from "../storage/member-group.js";
+import type { DirectoryOwner } from "../directory/storage-context.ts";
+import { memberGroup } from "../storage/member-group.ts";
 
 /** Passes the newest snapshot, and the entries from there to `lastIndex`, to the owner's hook. */
 export async function inspectKept(

@@ -1,18 +1,18 @@
 import { getErrorMessage } from "@octopii/common";
 import { type GroupRecoveryInfo, isRaftError } from "@octopii/raft";
 import { type LogContents, repairWalrus } from "@octopii/walrus/tools";
-import type { DataDirectory } from "../directory/data-directory.js";
-import { readIdentity } from "../directory/identity-file.js";
-import { isDamage } from "../directory/open-log.js";
+import type { DataDirectory } from "../directory/data-directory.ts";
+import { readIdentity } from "../directory/identity-file.ts";
+import { isDamage } from "../directory/open-log.ts";
 import {
   createSnapshotStorage,
   type DirectoryOwner,
   type StorageContext,
-} from "../directory/storage-context.js";
-import { logMissingError } from "../errors.js";
-import { memberGroup } from "../storage/member-group.js";
-import { inspectKept } from "./inspect-kept.js";
-import { type SalvagedGroup, type SalvagedGroupInfo, salvageGroup } from "./salvage-group.js";
+} from "../directory/storage-context.ts";
+import { logMissingError } from "../errors.ts";
+import { memberGroup } from "../storage/member-group.ts";
+import { inspectKept } from "./inspect-kept.ts";
+import { type SalvagedGroup, type SalvagedGroupInfo, salvageGroup } from "./salvage-group.ts";
 
 /** What a recovery found in damaged or quarantined files. */
 export interface SalvageInfo {

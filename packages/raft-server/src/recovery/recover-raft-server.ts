@@ -14,8 +14,8 @@ import { type GroupRecoveryInfo, inspectGroup, recoverGroup } from "@octopii/raf
 import { resolvePath } from "@octopii/system";
 import { isWalrusError } from "@octopii/walrus";
 import { repairWalrus } from "@octopii/walrus/tools";
-import { DataDirectory } from "../directory/data-directory.js";
-import { type OpenedLog, openLog } from "../directory/open-log.js";
+import { DataDirectory } from "../directory/data-directory.ts";
+import { type OpenedLog, openLog } from "../directory/open-log.ts";
 import {
   createSnapshotStorage,
   type DirectoryOwner,
@@ -23,12 +23,12 @@ import {
   type StorageContext,
   type StorageDependencies,
   type StorageOptions,
-} from "../directory/storage-context.js";
-import { logMissingError, mismatchError } from "../errors.js";
-import { listDirectory } from "../storage/files.js";
-import { WalLogStorage } from "../storage/wal-log-storage.js";
-import { inspectKept } from "./inspect-kept.js";
-import { NodeSalvage, type SalvageInfo } from "./node-salvage.js";
+} from "../directory/storage-context.ts";
+import { logMissingError, mismatchError } from "../errors.ts";
+import { listDirectory } from "../storage/files.ts";
+import { WalLogStorage } from "../storage/wal-log-storage.ts";
+import { inspectKept } from "./inspect-kept.ts";
+import { NodeSalvage, type SalvageInfo } from "./node-salvage.ts";
 
 /** Options of {@link recoverRaftServer}. */
 export interface RaftRecoveryOptions extends StorageOptions {

@@ -2,19 +2,19 @@ import { ChunkReader, closeAll, getErrorCode } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { emptyConfiguration, encodeConfiguration, type SnapshotMetadata } from "@octopii/raft";
 import { recoveringIndex } from "@octopii/raft/internal";
-import { DataDirectory } from "../directory/data-directory.js";
-import { identityFile, unfinishedRestoreText } from "../directory/identity-file.js";
-import { openLog } from "../directory/open-log.js";
-import { Quarantine } from "../directory/quarantine.js";
+import { DataDirectory } from "../directory/data-directory.ts";
+import { identityFile, unfinishedRestoreText } from "../directory/identity-file.ts";
+import { openLog } from "../directory/open-log.ts";
+import { Quarantine } from "../directory/quarantine.ts";
 import {
   createSnapshotStorage,
   type DirectoryOwner,
   type StorageContext,
-} from "../directory/storage-context.js";
-import { AddressBook } from "../membership/address-book.js";
-import { writeText } from "../storage/files.js";
-import { memberGroup } from "../storage/member-group.js";
-import { WalLogStorage } from "../storage/wal-log-storage.js";
+} from "../directory/storage-context.ts";
+import { AddressBook } from "../membership/address-book.ts";
+import { writeText } from "../storage/files.ts";
+import { memberGroup } from "../storage/member-group.ts";
+import { WalLogStorage } from "../storage/wal-log-storage.ts";
 
 /** A snapshot of another cluster, from which the log of a new one continues. */
 interface RestoredSnapshot extends Pick<SnapshotMetadata, "index" | "term"> {

@@ -18,14 +18,14 @@ import {
   formatVersion,
   hardStateBytes,
   joinedHardStateBytes,
-} from "../storage/entry-record.js";
-import { memberGroup } from "../storage/member-group.js";
+} from "../storage/entry-record.ts";
+import { memberGroup } from "../storage/member-group.ts";
 import {
   baseTopic,
   entryTopic,
   hardStateTopic,
   WalLogStorage,
-} from "../storage/wal-log-storage.js";
+} from "../storage/wal-log-storage.ts";
 
 /** The result of {@link salvageGroup}: a WAL with only the three topics of the group. */
 export interface SalvagedGroup extends LogContents {

@@ -1,7 +1,7 @@
 import type { Entry, Index, ResumePoint, SnapshotStorage } from "@octopii/raft";
-import { mismatchError } from "../errors.js";
-import { memberGroup } from "../storage/member-group.js";
-import type { LoadObserver } from "../storage/wal-log-storage.js";
+import { mismatchError } from "../errors.ts";
+import { memberGroup } from "../storage/member-group.ts";
+import type { LoadObserver } from "../storage/wal-log-storage.ts";
 
 /**
  * Checks that a state machine which keeps its state in its own files still matches the log. A

@@ -1,8 +1,8 @@
 import { createArgumentError } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import type { GroupId } from "@octopii/raft";
-import { readTextFile, replaceTextFile } from "./files.js";
-import { SnapshotError } from "./snapshot-format.js";
+import { readTextFile, replaceTextFile } from "./files.ts";
+import { SnapshotError } from "./snapshot-format.ts";
 
 const formatVersion = 1;
 

@@ -8,12 +8,12 @@ import type {
   SnapshotWriter,
 } from "@octopii/raft";
 import { nodeFileSystem, resolvePath } from "@octopii/system";
-import { claimSnapshots } from "./claim-snapshots.js";
-import { withFile } from "./files.js";
-import { SnapshotDirectory, type SnapshotEntry } from "./snapshot-directory.js";
-import { encodeHeader, SnapshotError } from "./snapshot-format.js";
-import { checkSnapshot, readSnapshotChunks } from "./snapshot-reader.js";
-import { FileSnapshotWriter } from "./snapshot-writer.js";
+import { claimSnapshots } from "./claim-snapshots.ts";
+import { withFile } from "./files.ts";
+import { SnapshotDirectory, type SnapshotEntry } from "./snapshot-directory.ts";
+import { encodeHeader, SnapshotError } from "./snapshot-format.ts";
+import { checkSnapshot, readSnapshotChunks } from "./snapshot-reader.ts";
+import { FileSnapshotWriter } from "./snapshot-writer.ts";
 
 /**
  * Stores each snapshot in its own file (see snapshot-format.ts), in one directory for all groups.

@@ -1,13 +1,13 @@
 import { getErrorCode, getParentDirectory, ifMissing } from "@octopii/common";
 import type { File, FileSystem, Logger } from "@octopii/interfaces";
 import type { GroupId, Index, SnapshotMetadata } from "@octopii/raft";
-import { listDirectory } from "./files.js";
+import { listDirectory } from "./files.ts";
 import {
   formatSnapshotName,
   parseSnapshotName,
   SnapshotError,
   type SnapshotName,
-} from "./snapshot-format.js";
+} from "./snapshot-format.ts";
 
 /** Error codes from fsyncing a directory without permission or file system support. */
 const ignorableSyncErrors: ReadonlySet<unknown> = new Set([

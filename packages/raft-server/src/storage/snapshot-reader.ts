@@ -15,7 +15,7 @@ import {
   maxHeaderBytes,
   type SnapshotHeader,
   type SnapshotName,
-} from "./snapshot-format.js";
+} from "./snapshot-format.ts";
 
 /**
  * Verifies a snapshot's header, footer and file size, but not its data.

@@ -1,13 +1,13 @@
 import type { File } from "@octopii/interfaces";
 import type { SnapshotWriter } from "@octopii/raft";
-import type { TemporaryFile } from "./snapshot-directory.js";
+import type { TemporaryFile } from "./snapshot-directory.ts";
 import {
   ChecksumChain,
   checksumBytes,
   chunkLengthBytes,
   chunkOverheadBytes,
   maxChunkBytes,
-} from "./snapshot-format.js";
+} from "./snapshot-format.ts";
 
 /**
  * Fsync after this many bytes, so that neither the final fsync nor the WAL's fsyncs on the same

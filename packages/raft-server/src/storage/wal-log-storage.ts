@@ -18,7 +18,7 @@ import {
   encodeBase,
   encodeEntry,
   encodeHardState,
-} from "./entry-record.js";
+} from "./entry-record.ts";
 
 /** Limits of one read while loading the log at startup. */
 const maxLoadBytes = 4 * 1024 * 1024;

@@ -3,8 +3,8 @@ import {
   type BootstrapView,
   decideBootstrap,
   findRepairReason,
-} from "../../src/bootstrap/decide-bootstrap.js";
-import type { StorageReport } from "../../src/network/peers/known-peers.js";
+} from "../../src/bootstrap/decide-bootstrap.ts";
+import type { StorageReport } from "../../src/network/peers/known-peers.ts";
 
 /** Node N has the storage ID 10 N. */
 const createReport = (id: number, changes: Partial<StorageReport> = {}): StorageReport => ({

@@ -1,7 +1,7 @@
 import { ChunkReader } from "@octopii/common";
 import { encodeConfigurationChange } from "@octopii/raft/internal";
 import { expect, it } from "vitest";
-import { AddressBook } from "../../src/membership/address-book.js";
+import { AddressBook } from "../../src/membership/address-book.ts";
 
 const initialMembers = [
   { id: 1, address: "one:1" },

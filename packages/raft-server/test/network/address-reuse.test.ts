@@ -1,13 +1,13 @@
 import type { Connection, Logger, Transport } from "@octopii/interfaces";
 import { createManualTime, createRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { Peers } from "../../src/network/peers/peers.js";
+import { Peers } from "../../src/network/peers/peers.ts";
 import {
   createEmptyKnownPeers,
   drainMicrotasks,
   encodeHandshakeBytes,
   ScriptedConnection,
-} from "../support/scripted-connection.js";
+} from "../support/scripted-connection.ts";
 
 const noop = (): void => undefined;
 

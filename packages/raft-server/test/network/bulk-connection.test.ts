@@ -1,9 +1,9 @@
 import { noopLogger } from "@octopii/common";
 import { createSimulation } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
-import { BulkConnection } from "../../src/network/peers/bulk-connection.js";
-import type { LinkDependencies } from "../../src/network/peers/link-types.js";
-import type { Ping } from "../../src/network/peers/silence-monitor.js";
+import { BulkConnection } from "../../src/network/peers/bulk-connection.ts";
+import type { LinkDependencies } from "../../src/network/peers/link-types.ts";
+import type { Ping } from "../../src/network/peers/silence-monitor.ts";
 
 /** Starts a member that accepts bulk connections, and acknowledges nothing on them. */
 async function start(ping: Ping = (done) => done(true)) {

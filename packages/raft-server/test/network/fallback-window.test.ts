@@ -1,6 +1,6 @@
 import { createManualTime } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { FallbackWindow } from "../../src/network/peers/fallback-window.js";
+import { FallbackWindow } from "../../src/network/peers/fallback-window.ts";
 
 function start() {
   const time = createManualTime();

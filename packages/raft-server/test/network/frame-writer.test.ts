@@ -1,7 +1,7 @@
 import { concatBytes } from "@octopii/common";
 import type { Stream } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { FrameWriter } from "../../src/network/transport-peer-network.js";
+import { FrameWriter } from "../../src/network/transport-peer-network.ts";
 
 describe("FrameWriter", () => {
   it("throws from the next write() if the stream broke while draining", () => {

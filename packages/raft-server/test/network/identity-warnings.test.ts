@@ -1,13 +1,13 @@
 import type { Connection, Logger, PeerIdentity, Transport } from "@octopii/interfaces";
 import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { PeerLink } from "../../src/network/peers/peer-link.js";
+import { PeerLink } from "../../src/network/peers/peer-link.ts";
 import {
   createEmptyKnownPeers,
   drainMicrotasks,
   encodeHandshakeBytes,
   ScriptedConnection,
-} from "../support/scripted-connection.js";
+} from "../support/scripted-connection.ts";
 
 /** The result of a dial: an error, or the identity of the peer that accepted. */
 type Outcome = Error | PeerIdentity;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { KnownPeers } from "../../src/network/peers/known-peers.js";
+import { KnownPeers } from "../../src/network/peers/known-peers.ts";
 
 const createReport = (storageId: number) => ({
   storageId,

@@ -1,7 +1,7 @@
 import type { Connection } from "@octopii/interfaces";
 import { createSimulation } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
-import { LivenessConnection } from "../../src/network/peers/liveness-connection.js";
+import { LivenessConnection } from "../../src/network/peers/liveness-connection.ts";
 
 it.each([
   [0, 60],

@@ -1,15 +1,15 @@
 import type { Connection, Logger, Transport } from "@octopii/interfaces";
 import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { acceptHandshake, type Handshake } from "../../src/network/peers/handshake.js";
-import { PeerLink } from "../../src/network/peers/peer-link.js";
+import { acceptHandshake, type Handshake } from "../../src/network/peers/handshake.ts";
+import { PeerLink } from "../../src/network/peers/peer-link.ts";
 import {
   createEmptyKnownPeers,
   drainMicrotasks,
   encodeHandshakeBytes,
   ScriptedConnection,
   ScriptedStream,
-} from "../support/scripted-connection.js";
+} from "../support/scripted-connection.ts";
 
 const noop = (): void => undefined;
 const logger = {

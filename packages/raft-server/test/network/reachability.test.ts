@@ -1,8 +1,8 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { Reachability } from "../../src/network/peers/reachability.js";
-import { createEmptyKnownPeers } from "../support/scripted-connection.js";
-import { createWarningLogger } from "../support/snapshot-harness.js";
+import { Reachability } from "../../src/network/peers/reachability.ts";
+import { createEmptyKnownPeers } from "../support/scripted-connection.ts";
+import { createWarningLogger } from "../support/snapshot-harness.ts";
 
 describe("Reachability", () => {
   function countWarnings(step: (reachability: Reachability, i: number) => void): number {

@@ -1,7 +1,7 @@
 import type { Connection } from "@octopii/interfaces";
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it, vi } from "vitest";
-import { SilenceMonitor } from "../../src/network/peers/silence-monitor.js";
+import { SilenceMonitor } from "../../src/network/peers/silence-monitor.ts";
 
 const intervalMs = 250;
 

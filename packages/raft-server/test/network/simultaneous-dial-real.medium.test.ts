@@ -9,7 +9,7 @@ import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { findConnectionProblems, TestPeer } from "../support/test-peer.js";
+import { findConnectionProblems, TestPeer } from "../support/test-peer.ts";
 
 const cluster = "test";
 const ids = [1, 2];

@@ -1,6 +1,6 @@
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { findConnectionProblems, TestPeer } from "../support/test-peer.js";
+import { findConnectionProblems, TestPeer } from "../support/test-peer.ts";
 
 const ids = [1, 2, 3];
 const members = ids.map((id) => ({ id, address: `n${id}:7000` }));

@@ -2,13 +2,13 @@ import { crc32 } from "node:zlib";
 import { encodeMessages, type Message } from "@octopii/raft";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { FrameStream } from "../../src/network/frame-stream.js";
-import { snapshotProtocol } from "../../src/network/snapshot-transfers.js";
-import { createContent, digest, digestChunks } from "../support/snapshot-harness.js";
+import { FrameStream } from "../../src/network/frame-stream.ts";
+import { snapshotProtocol } from "../../src/network/snapshot-transfers.ts";
+import { createContent, digest, digestChunks } from "../support/snapshot-harness.ts";
 import {
   createInstallSnapshot,
   SnapshotTransferHarness,
-} from "../support/snapshot-transfer-harness.js";
+} from "../support/snapshot-transfer-harness.ts";
 
 const encode = (...messages: Message[]): Uint8Array => Buffer.concat(encodeMessages(messages));
 const hash = (...parts: Uint8Array[]): Uint8Array =>

@@ -4,8 +4,8 @@ import { systemClock } from "@octopii/system";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { expect, it, onTestFinished } from "vitest";
-import { SnapshotTransfers } from "../../src/network/snapshot-transfers.js";
-import { createInstallSnapshot, createSource } from "../support/snapshot-transfer-harness.js";
+import { SnapshotTransfers } from "../../src/network/snapshot-transfers.ts";
+import { createInstallSnapshot, createSource } from "../support/snapshot-transfer-harness.ts";
 
 it.each([
   ["TCP", createTcpTransport],

@@ -2,8 +2,8 @@ import { transferWindowBytes } from "@octopii/common";
 import type { Connection } from "@octopii/interfaces";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { captureError } from "../support/promises.js";
-import { createContent, digest, digestChunks } from "../support/snapshot-harness.js";
+import { captureError } from "../support/promises.ts";
+import { createContent, digest, digestChunks } from "../support/snapshot-harness.ts";
 import {
   createInstallSnapshot,
   createSource,
@@ -11,7 +11,7 @@ import {
   SnapshotTransferHarness,
   Source,
   windowBytes,
-} from "../support/snapshot-transfer-harness.js";
+} from "../support/snapshot-transfer-harness.ts";
 
 const neverAborted = new AbortController().signal;
 const cancelled = { message: "The stream was cancelled, or its connection closed." };

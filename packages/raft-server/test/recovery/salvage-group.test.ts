@@ -1,9 +1,9 @@
 import { createSimulation } from "@octopii/testing";
 import type { LogContents } from "@octopii/walrus/tools";
 import { expect, it } from "vitest";
-import { FileSnapshotStorage } from "../../src/index.js";
-import { salvageGroup } from "../../src/recovery/salvage-group.js";
-import { encodeEntry } from "../../src/storage/entry-record.js";
+import { FileSnapshotStorage } from "../../src/index.ts";
+import { salvageGroup } from "../../src/recovery/salvage-group.ts";
+import { encodeEntry } from "../../src/storage/entry-record.ts";
 
 /** A log without a hard state, whose entries 1 and 2, and 3 and 4, are in separate ranges. */
 const createSplitLog = (terms: readonly number[]): LogContents => ({

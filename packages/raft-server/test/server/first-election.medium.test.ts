@@ -1,9 +1,9 @@
 import type { RaftNodeEvent } from "@octopii/raft";
 import { describe, expect, it } from "vitest";
-import { resolveStorageDependencies } from "../../src/directory/storage-context.js";
-import type { RaftServerOptions } from "../../src/index.js";
-import { AddressBook, restoreMember } from "../../src/internal/index.js";
-import { createCluster, type Setup, toMembers } from "./cluster.js";
+import { resolveStorageDependencies } from "../../src/directory/storage-context.ts";
+import type { RaftServerOptions } from "../../src/index.ts";
+import { AddressBook, restoreMember } from "../../src/internal/index.ts";
+import { createCluster, type Setup, toMembers } from "./cluster.ts";
 
 /** The default election timeout, less the tick that may be about to end when the timer starts. */
 const beforeTimeoutMs = 900;

@@ -1,9 +1,9 @@
 import type { Entry, StateMachine } from "@octopii/raft";
 import { createRandom } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
-import { type RaftServer, recoverRaftServer } from "../../src/index.js";
-import { captureError } from "../support/promises.js";
-import { createCluster, createCounter, toMembers } from "./cluster.js";
+import { type RaftServer, recoverRaftServer } from "../../src/index.ts";
+import { captureError } from "../support/promises.ts";
+import { createCluster, createCounter, toMembers } from "./cluster.ts";
 
 async function startCluster(ids: number[], seed = 1) {
   const cluster = createCluster(seed);

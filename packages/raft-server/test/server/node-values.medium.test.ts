@@ -14,8 +14,8 @@ import {
 } from "@octopii/test-helpers/snapshot-values";
 import { openWalrus } from "@octopii/walrus";
 import { describe, expect, it } from "vitest";
-import type { OpenLog } from "../../src/index.js";
-import { createCluster, createCounter, toMembers } from "./cluster.js";
+import type { OpenLog } from "../../src/index.ts";
+import { createCluster, createCounter, toMembers } from "./cluster.ts";
 
 type Methods = Partial<StateMachine<number>>;
 

@@ -1,6 +1,6 @@
 import { createRandom, type SeededRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { createCluster, toMembers } from "./cluster.js";
+import { createCluster, toMembers } from "./cluster.ts";
 
 /** Multiplies the number of seeds. `OCTOPII_TEST_LONG=1` gives 20; another number is used as is. */
 const effort =

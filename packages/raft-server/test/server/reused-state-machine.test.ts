@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { createCluster, createCounter } from "./cluster.js";
+import { createCluster, createCounter } from "./cluster.ts";
 
 it("refuses the state machine of another server", async () => {
   const { start } = createCluster();

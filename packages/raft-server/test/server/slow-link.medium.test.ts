@@ -2,7 +2,7 @@ import { buffer } from "node:stream/consumers";
 import type { StateMachine } from "@octopii/raft";
 import type { LinkOptions } from "@octopii/testing";
 import { describe, expect, it, vi } from "vitest";
-import { createCluster } from "./cluster.js";
+import { createCluster } from "./cluster.ts";
 
 const entryBytes = 500_000;
 const narrow = { bytesPerSecond: 125_000, minDelayMs: 20 };

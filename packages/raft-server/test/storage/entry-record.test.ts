@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { decodeEntry, formatVersion } from "../../src/storage/entry-record.js";
+import { decodeEntry, formatVersion } from "../../src/storage/entry-record.ts";
 
 it("decodes the log's Buffer to the plain array that a replicated entry has", () => {
   const record = Buffer.from([formatVersion, 0, 7, 0, 0, 0, 0, 0, 0, 0, 1, 2]);

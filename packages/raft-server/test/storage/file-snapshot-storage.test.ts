@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { FileSnapshotStorage } from "../../src/storage/file-snapshot-storage.js";
-import { captureError } from "../support/promises.js";
+import { FileSnapshotStorage } from "../../src/storage/file-snapshot-storage.ts";
+import { captureError } from "../support/promises.ts";
 import {
   createContent,
   createMetadata,
@@ -11,7 +11,7 @@ import {
   SnapshotHarness,
   spyOnFileSystem,
   store,
-} from "../support/snapshot-harness.js";
+} from "../support/snapshot-harness.ts";
 
 const missing = { code: "OCTOPII_RAFT_SNAPSHOT_MISSING" };
 const chunkBytes = 256 * 1024;

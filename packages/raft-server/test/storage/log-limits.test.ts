@@ -1,6 +1,6 @@
 import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
 import { describe, expect, it } from "vitest";
-import { getLogLimits } from "../../src/storage/log-limits.js";
+import { getLogLimits } from "../../src/storage/log-limits.ts";
 
 const mebibyte = 1024 * 1024;
 

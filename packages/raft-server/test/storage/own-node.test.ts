@@ -2,7 +2,7 @@ import { emptyConfiguration, openRaftNode, type RaftNode } from "@octopii/raft";
 import { createMemoryLogStorage, createMemoryNetwork } from "@octopii/raft/conformance";
 import { createSimulation } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { FileSnapshotStorage } from "../../src/index.js";
+import { FileSnapshotStorage } from "../../src/index.ts";
 
 /** Runs nodes of `openRaftNode()` with snapshot files on one simulated disk. */
 function createGroup({ hasClaim = true } = {}) {

@@ -7,9 +7,9 @@ import {
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { openWalrus, prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, test } from "vitest";
-import { FileSnapshotStorage } from "../../src/storage/file-snapshot-storage.js";
-import { WalLogStorage } from "../../src/storage/wal-log-storage.js";
-import { createWarningLogger } from "../support/snapshot-harness.js";
+import { FileSnapshotStorage } from "../../src/storage/file-snapshot-storage.ts";
+import { WalLogStorage } from "../../src/storage/wal-log-storage.ts";
+import { createWarningLogger } from "../support/snapshot-harness.ts";
 
 /** The interval between crash points. It is shorter than one write to the simulated disk. */
 const stepMs = 0.05;

@@ -4,9 +4,9 @@ import { emptyConfiguration, openRaftNode } from "@octopii/raft";
 import { createMemoryNetwork } from "@octopii/raft/conformance";
 import { openWalrus } from "@octopii/walrus";
 import { expect, it, onTestFinished } from "vitest";
-import { adaptCustomLog } from "../../src/directory/adapt-custom-log.js";
-import { WalLogStorage } from "../../src/index.js";
-import type { LogStorageWal } from "../../src/storage/wal-log-storage.js";
+import { adaptCustomLog } from "../../src/directory/adapt-custom-log.ts";
+import { WalLogStorage } from "../../src/index.ts";
+import type { LogStorageWal } from "../../src/storage/wal-log-storage.ts";
 
 it.each([
   ["Walrus", false],

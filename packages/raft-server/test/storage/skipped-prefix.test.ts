@@ -1,7 +1,7 @@
 import { createSimulation } from "@octopii/testing";
 import { openWalrus, prepareWalrus } from "@octopii/walrus";
 import { expect, it } from "vitest";
-import { WalLogStorage } from "../../src/storage/wal-log-storage.js";
+import { WalLogStorage } from "../../src/storage/wal-log-storage.ts";
 
 const terms = [1, 1, 1, 2, 4, 4, 4, 4, 4, 5, 6, 6, 6, 9];
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { captureError } from "../support/promises.js";
+import { captureError } from "../support/promises.ts";
 import {
   createContent,
   createMetadata,
@@ -7,7 +7,7 @@ import {
   directory,
   SnapshotHarness,
   splitIntoChunks,
-} from "../support/snapshot-harness.js";
+} from "../support/snapshot-harness.ts";
 
 const corruptError = { code: "OCTOPII_RAFT_SNAPSHOT_CORRUPT" };
 const chunkBytes = 256 * 1024;

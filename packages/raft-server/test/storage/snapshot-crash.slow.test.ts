@@ -6,7 +6,7 @@ import {
   digest,
   SnapshotHarness,
   store,
-} from "../support/snapshot-harness.js";
+} from "../support/snapshot-harness.ts";
 
 // Two and three chunks long, so that a crash can hit the first chunk and the write that the others
 // share.

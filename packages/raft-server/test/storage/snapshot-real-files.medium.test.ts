@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { nodeFileSystem } from "@octopii/system";
 import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { FileSnapshotStorage } from "../../src/storage/file-snapshot-storage.js";
-import { captureError } from "../support/promises.js";
+import { FileSnapshotStorage } from "../../src/storage/file-snapshot-storage.ts";
+import { captureError } from "../support/promises.ts";
 import {
   createContent,
   createMetadata,
@@ -13,7 +13,7 @@ import {
   digest,
   digestChunks,
   store,
-} from "../support/snapshot-harness.js";
+} from "../support/snapshot-harness.ts";
 
 let parent: string;
 let directory: string;

@@ -1,5 +1,5 @@
 import type { Connection, ConnectionClose, PeerIdentity, Stream } from "@octopii/interfaces";
-import { KnownPeers } from "../../src/network/peers/known-peers.js";
+import { KnownPeers } from "../../src/network/peers/known-peers.ts";
 
 const kinds = ["hello", "accept", "yield", "probe", "clusterIdMismatch"] as const;
 

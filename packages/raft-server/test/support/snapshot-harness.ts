@@ -8,7 +8,7 @@ import {
   type SimulatedProcess,
   type World,
 } from "@octopii/testing";
-import { FileSnapshotStorage } from "../../src/storage/file-snapshot-storage.js";
+import { FileSnapshotStorage } from "../../src/storage/file-snapshot-storage.ts";
 
 export const directory = "/data/snapshots";
 

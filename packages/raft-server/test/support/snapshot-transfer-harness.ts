@@ -6,8 +6,8 @@ import {
   createMemoryTransport,
   type ManualTime,
 } from "@octopii/testing";
-import { SnapshotTransfers } from "../../src/network/snapshot-transfers.js";
-import { createMetadata, createWarningLogger } from "./snapshot-harness.js";
+import { SnapshotTransfers } from "../../src/network/snapshot-transfers.ts";
+import { createMetadata, createWarningLogger } from "./snapshot-harness.ts";
 
 /** The flow-control window of a transfer. */
 export const windowBytes: number = 256 * 1024;

@@ -9,8 +9,8 @@ import type {
   Transport,
 } from "@octopii/interfaces";
 import type { Message } from "@octopii/raft";
-import { type MemberAddress, Peers } from "../../src/network/peers/peers.js";
-import { createEmptyKnownPeers } from "./scripted-connection.js";
+import { type MemberAddress, Peers } from "../../src/network/peers/peers.ts";
+import { createEmptyKnownPeers } from "./scripted-connection.ts";
 
 const noop = (): void => undefined;
 const noopLogger: Logger = {

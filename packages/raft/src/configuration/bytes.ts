@@ -1,5 +1,5 @@
-import { ByteReader, MalformedBytes } from "../wire/byte-reader.js";
-import { type ConfigChangeError, createChangeError } from "./change-error.js";
+import { ByteReader, MalformedBytes } from "../wire/byte-reader.ts";
+import { type ConfigChangeError, createChangeError } from "./change-error.ts";
 
 /** A decoded value, or the reason why the bytes are invalid. Decoders never throw. */
 export type DecodeOutcome<Value> =

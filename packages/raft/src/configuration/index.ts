@@ -7,9 +7,9 @@ export {
   maxChangeContextBytes,
   maxConfigurationChanges,
   type Transition,
-} from "./change.js";
-export { decodeConfigurationChange, encodeConfigurationChange } from "./change-codec.js";
-export type { ConfigChangeError, ConfigChangeErrorCode } from "./change-error.js";
+} from "./change.ts";
+export { decodeConfigurationChange, encodeConfigurationChange } from "./change-codec.ts";
+export type { ConfigChangeError, ConfigChangeErrorCode } from "./change-error.ts";
 export {
   applyConfigurationChange,
   emptyMembership,
@@ -17,7 +17,7 @@ export {
   leaveJoint,
   restoreMembership,
   simpleChange,
-} from "./changer.js";
+} from "./changer.ts";
 export {
   aConfiguration,
   type Configuration,
@@ -28,12 +28,12 @@ export {
   listMembers,
   maxConfigurationMembers,
   memberLists,
-} from "./configuration.js";
+} from "./configuration.ts";
 export {
   decodeConfiguration,
   encodeBootstrap,
   encodeConfiguration,
   readInitialVersion,
-} from "./configuration-codec.js";
-export type { MemberProgress, Membership, MembershipOutcome } from "./membership.js";
-export { findConfigurationError } from "./validate.js";
+} from "./configuration-codec.ts";
+export type { MemberProgress, Membership, MembershipOutcome } from "./membership.ts";
+export { findConfigurationError } from "./validate.ts";

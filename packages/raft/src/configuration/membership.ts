@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Index } from "../types.js";
-import type { ConfigChangeError } from "./change-error.js";
-import type { Configuration } from "./configuration.js";
+import type { Index } from "../types.ts";
+import type { ConfigChangeError } from "./change-error.ts";
+import type { Configuration } from "./configuration.ts";
 
 /** The leader's initial replication state for a member. */
 export interface MemberProgress {

@@ -1,12 +1,12 @@
 import { isObject } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { type ConfigChangeError, createChangeError } from "./change-error.js";
+import { type ConfigChangeError, createChangeError } from "./change-error.ts";
 import {
   type Configuration,
   isJoint,
   maxConfigurationMembers,
   memberLists,
-} from "./configuration.js";
+} from "./configuration.ts";
 
 /** Whether `id` is a valid node id: a safe integer above 0. */
 export function isNodeId(id: number): boolean {

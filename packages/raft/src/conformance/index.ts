@@ -5,16 +5,16 @@
  * @packageDocumentation
  */
 
-export type { PeerNetwork, SnapshotWriter, StoredLog } from "../interfaces.js";
-export type { Entry, SnapshotMetadata } from "../types.js";
-export type { ConformanceCase } from "./case.js";
-export type { LogStorageFixture } from "./log-storage/harness.js";
-export { testLogStorage } from "./log-storage/suite.js";
-export { createMemoryLogStorage, type MemoryLogStorage } from "./memory/memory-log-storage.js";
-export { createMemoryNetwork, type MemoryNetwork } from "./memory/memory-network.js";
+export type { PeerNetwork, SnapshotWriter, StoredLog } from "../interfaces.ts";
+export type { Entry, SnapshotMetadata } from "../types.ts";
+export type { ConformanceCase } from "./case.ts";
+export type { LogStorageFixture } from "./log-storage/harness.ts";
+export { testLogStorage } from "./log-storage/suite.ts";
+export { createMemoryLogStorage, type MemoryLogStorage } from "./memory/memory-log-storage.ts";
+export { createMemoryNetwork, type MemoryNetwork } from "./memory/memory-network.ts";
 export {
   createMemorySnapshotStorage,
   type MemorySnapshotStorage,
-} from "./memory/memory-snapshot-storage.js";
-export type { SnapshotStorageFixture } from "./snapshot-storage/harness.js";
-export { testSnapshotStorage } from "./snapshot-storage/suite.js";
+} from "./memory/memory-snapshot-storage.ts";
+export type { SnapshotStorageFixture } from "./snapshot-storage/harness.ts";
+export { testSnapshotStorage } from "./snapshot-storage/suite.ts";

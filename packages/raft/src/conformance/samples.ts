@@ -1,5 +1,5 @@
-import { type Configuration, emptyConfiguration } from "../configuration/index.js";
-import type { Entry, EntryKind, HardState, SnapshotMetadata } from "../types.js";
+import { type Configuration, emptyConfiguration } from "../configuration/index.ts";
+import type { Entry, EntryKind, HardState, SnapshotMetadata } from "../types.ts";
 
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 

@@ -1,5 +1,5 @@
-import type { Index } from "../types.js";
-import type { PeerProgress } from "./input-output.js";
+import type { Index } from "../types.ts";
+import type { PeerProgress } from "./input-output.ts";
 
 export type VoteWait = NonNullable<PeerProgress["voteWaitsFor"]>;
 

@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { PreVote } from "../messages.js";
+import type { PreVote } from "../messages.ts";
 import {
   advanceCampaignIfWon,
   campaign,
@@ -7,8 +7,8 @@ import {
   handlePreVote,
   mayCampaign,
   requestPreVote,
-} from "./election.js";
-import type { RaftState } from "./raft-state.js";
+} from "./election.ts";
+import type { RaftState } from "./raft-state.ts";
 
 /**
  * Starts a pre-vote before the election timeout, because the leader refused this node's connection.

@@ -1,5 +1,5 @@
-import type { ApplyProgress } from "../messages.js";
-import type { Index } from "../types.js";
+import type { ApplyProgress } from "../messages.ts";
+import type { Index } from "../types.ts";
 
 /** What the leader knows about a follower's liveness, from its votes and responses. */
 export class FollowerActivity {

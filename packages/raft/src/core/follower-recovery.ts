@@ -1,4 +1,4 @@
-import type { Index, Term } from "../types.js";
+import type { Index, Term } from "../types.ts";
 
 /** The leader's state for detecting and repairing a follower's data loss. See recovery.ts. */
 export class FollowerRecovery {

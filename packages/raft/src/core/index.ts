@@ -5,6 +5,6 @@
  * @packageDocumentation
  */
 
-export type { RaftCoreOptions } from "../options.js";
-export type { LogWrite, RaftInput, RaftOutput } from "./input-output.js";
-export { RaftCore, type RaftCoreStart } from "./raft-core.js";
+export type { RaftCoreOptions } from "../options.ts";
+export type { LogWrite, RaftInput, RaftOutput } from "./input-output.ts";
+export { RaftCore, type RaftCoreStart } from "./raft-core.ts";

@@ -1,4 +1,4 @@
-import type { Index } from "../types.js";
+import type { Index } from "../types.ts";
 
 /** The initial capacity of the ring. It doubles as needed. */
 const initialSize = 16;

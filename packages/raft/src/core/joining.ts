@@ -1,5 +1,5 @@
-import type { Index } from "../types.js";
-import type { RaftState } from "./raft-state.js";
+import type { Index } from "../types.ts";
+import type { RaftState } from "./raft-state.ts";
 
 /**
  * A node that joins with empty storage may have been a voter under the same id before. The log that

@@ -1,4 +1,4 @@
-import type { RaftState } from "./raft-state.js";
+import type { RaftState } from "./raft-state.ts";
 
 /**
  * Starts or ends an announced pause of the current leader. During it, a follower behaves as if a

@@ -1,12 +1,12 @@
-import type { HardState } from "../types.js";
+import type { HardState } from "../types.ts";
 import type {
   ApplyRange,
   ChangeResult,
   LogWrite,
   ProposalResult,
   RaftOutput,
-} from "./input-output.js";
-import type { RaftState } from "./raft-state.js";
+} from "./input-output.ts";
+import type { RaftState } from "./raft-state.ts";
 
 const nothing: readonly never[] = [];
 

@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Index } from "../types.js";
-import type { ReadReady } from "./input-output.js";
-import type { Lease } from "./lease.js";
+import type { Index } from "../types.ts";
+import type { ReadReady } from "./input-output.ts";
+import type { Lease } from "./lease.ts";
 
 /** A read on the leader that waits for a quorum to confirm its round. */
 export interface PendingRead {

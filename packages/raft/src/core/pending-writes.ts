@@ -1,6 +1,6 @@
-import { failInvariant } from "../assert.js";
-import type { Message } from "../messages.js";
-import type { Index } from "../types.js";
+import { failInvariant } from "../assert.ts";
+import type { Message } from "../messages.ts";
+import type { Index } from "../types.ts";
 
 interface PendingWrite {
   readonly sequence: number;

@@ -1,19 +1,19 @@
-import { describeConfiguration, encodeConfigurationChange } from "../configuration/index.js";
-import type { ProposalRejection } from "../messages.js";
-import { entryMemoryBytes } from "../types.js";
+import { describeConfiguration, encodeConfigurationChange } from "../configuration/index.ts";
+import type { ProposalRejection } from "../messages.ts";
+import { entryMemoryBytes } from "../types.ts";
 import type {
   ChangeProbe,
   ChangeRejection,
   ChangeRequest,
   ChangeResult,
   ProposalResult,
-} from "./input-output.js";
-import { findChangeRejection, resolveChange } from "./membership.js";
-import type { RaftState } from "./raft-state.js";
-import { sendRound } from "./read-index.js";
-import { appendOwn } from "./replication.js";
-import { broadcastEntries } from "./send.js";
-import { recordStorageIdIfDue } from "./storage-ids.js";
+} from "./input-output.ts";
+import { findChangeRejection, resolveChange } from "./membership.ts";
+import type { RaftState } from "./raft-state.ts";
+import { sendRound } from "./read-index.ts";
+import { appendOwn } from "./replication.ts";
+import { broadcastEntries } from "./send.ts";
+import { recordStorageIdIfDue } from "./storage-ids.ts";
 
 /** Appends as many of the commands as the limits allow, in order. */
 export function propose(raft: RaftState, commands: readonly Uint8Array[]): ProposalResult {

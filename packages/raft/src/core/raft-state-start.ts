@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Configuration } from "../configuration/index.js";
-import type { RaftLog } from "../log/raft-log.js";
-import type { GroupId, HardState, SnapshotMetadata } from "../types.js";
+import type { Configuration } from "../configuration/index.ts";
+import type { RaftLog } from "../log/raft-log.ts";
+import type { GroupId, HardState, SnapshotMetadata } from "../types.ts";
 
 /** The initial `RaftState`, loaded from storage by the driver. */
 export interface RaftStateStart {

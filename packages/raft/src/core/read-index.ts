@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { ReadIndexRequest, ReadIndexResponse, ReadRejection } from "../messages.js";
-import type { Index } from "../types.js";
-import type { ReadRequest } from "./input-output.js";
-import type { RaftState } from "./raft-state.js";
-import { broadcastHeartbeat } from "./send.js";
+import type { ReadIndexRequest, ReadIndexResponse, ReadRejection } from "../messages.ts";
+import type { Index } from "../types.ts";
+import type { ReadRequest } from "./input-output.ts";
+import type { RaftState } from "./raft-state.ts";
+import { broadcastHeartbeat } from "./send.ts";
 
 /** The `from` value of local reads. */
 const localNode: NodeId = 0;

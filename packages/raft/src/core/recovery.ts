@@ -1,8 +1,8 @@
-import type { Heartbeat, Recover, RecoverResponse } from "../messages.js";
-import { recoveringIndex } from "../types.js";
-import type { RaftState } from "./raft-state.js";
-import { appendOwn, finishRecovery, resumeReplication } from "./replication.js";
-import { broadcastAppend } from "./send.js";
+import type { Heartbeat, Recover, RecoverResponse } from "../messages.ts";
+import { recoveringIndex } from "../types.ts";
+import type { RaftState } from "./raft-state.ts";
+import { appendOwn, finishRecovery, resumeReplication } from "./replication.ts";
+import { broadcastAppend } from "./send.ts";
 
 /**
  * A follower that has lost acknowledged entries may also have lost votes, so it must not be part of

@@ -1,5 +1,5 @@
-import type { StallingPart } from "../types.js";
-import type { RaftState } from "./raft-state.js";
+import type { StallingPart } from "../types.ts";
+import type { RaftState } from "./raft-state.ts";
 
 /**
  * Counts ticks in which storage or the state machine has work but completes none. Emits `stalled`

@@ -1,11 +1,11 @@
-import { encodeConfigurationChange } from "../configuration/index.js";
-import type { Message } from "../messages.js";
-import type { VoteWait } from "./directory-vote.js";
-import type { Progress } from "./progress.js";
-import type { RaftState } from "./raft-state.js";
-import { sendRound } from "./read-index.js";
-import { appendOwn } from "./replication.js";
-import { broadcastAppend } from "./send.js";
+import { encodeConfigurationChange } from "../configuration/index.ts";
+import type { Message } from "../messages.ts";
+import type { VoteWait } from "./directory-vote.ts";
+import type { Progress } from "./progress.ts";
+import type { RaftState } from "./raft-state.ts";
+import { sendRound } from "./read-index.ts";
+import { appendOwn } from "./replication.ts";
+import { broadcastAppend } from "./send.ts";
 
 /**
  * Raft relies on two quorums sharing a voter that remembers its votes and entries. Two data

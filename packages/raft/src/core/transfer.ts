@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { RaftState } from "./raft-state.js";
-import { sendAllDue } from "./send.js";
+import type { RaftState } from "./raft-state.ts";
+import { sendAllDue } from "./send.ts";
 
 /**
  * Starts a leadership transfer. It ends when the target is elected, or after an election timeout.

@@ -1,5 +1,5 @@
-import { findConfigurationError, memberLists } from "../configuration/index.js";
-import { isStorageId } from "../configuration/validate.js";
+import { findConfigurationError, memberLists } from "../configuration/index.ts";
+import { isStorageId } from "../configuration/validate.ts";
 import {
   type ApplyProgress,
   type Heartbeat,
@@ -11,8 +11,8 @@ import {
   type RequestVote,
   readRejections,
   type SnapshotPrefix,
-} from "../messages.js";
-import type { Entry, EntryKind, Index, SnapshotMetadata, Term } from "../types.js";
+} from "../messages.ts";
+import type { Entry, EntryKind, Index, SnapshotMetadata, Term } from "../types.ts";
 
 /** No real group reaches this index or term. Accepting more could exhaust the safe integers. */
 const highest = 2 ** 52;

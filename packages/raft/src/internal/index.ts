@@ -5,26 +5,26 @@
  * @packageDocumentation
  */
 
-export type { DecodeOutcome } from "../configuration/bytes.js";
-export type { ConfigurationChange } from "../configuration/change.js";
-export type { Configuration } from "../configuration/configuration.js";
+export type { DecodeOutcome } from "../configuration/bytes.ts";
+export type { ConfigurationChange } from "../configuration/change.ts";
+export type { Configuration } from "../configuration/configuration.ts";
 export {
   decodeConfigurationChange,
   encodeConfigurationChange,
   maxChangeContextBytes,
   maxConfigurationMembers,
   readInitialVersion,
-} from "../configuration/index.js";
-export type { RaftError } from "../errors.js";
-export { changeRejected } from "../node/call-errors.js";
-export { findNewestSnapshot } from "../node/load-node-start.js";
-export { type RaftNodeConfig, resolveRaftNodeOptions } from "../node/node-options.js";
-export { explainSnapshotError } from "../node/recover-group.js";
-export { replayMembership } from "../node/replay-membership.js";
-export { restoreMachine } from "../node/snapshots/restore-machine.js";
+} from "../configuration/index.ts";
+export type { RaftError } from "../errors.ts";
+export { changeRejected } from "../node/call-errors.ts";
+export { findNewestSnapshot } from "../node/load-node-start.ts";
+export { type RaftNodeConfig, resolveRaftNodeOptions } from "../node/node-options.ts";
+export { explainSnapshotError } from "../node/recover-group.ts";
+export { replayMembership } from "../node/replay-membership.ts";
+export { restoreMachine } from "../node/snapshots/restore-machine.ts";
 export {
   type ChunkIterator,
   isSnapshotView,
   openChunks,
-} from "../node/snapshots/snapshot-chunks.js";
-export { recoveringIndex, type SnapshotMetadata } from "../types.js";
+} from "../node/snapshots/snapshot-chunks.ts";
+export { recoveringIndex, type SnapshotMetadata } from "../types.ts";

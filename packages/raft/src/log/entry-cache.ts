@@ -1,4 +1,4 @@
-import { type Entry, entryMemoryBytes, entryWireBytes, type Index } from "../types.js";
+import { type Entry, entryMemoryBytes, entryWireBytes, type Index } from "../types.ts";
 
 /**
  * Dropped batches leave holes at the front of the array. It is compacted when they exceed this

@@ -1,4 +1,4 @@
-import { failInvariant } from "../assert.js";
+import { failInvariant } from "../assert.ts";
 import {
   type Entry,
   entryMemoryBytes,
@@ -7,8 +7,8 @@ import {
   type SnapshotMetadata,
   type Term,
   type TermRun,
-} from "../types.js";
-import { EntryCache } from "./entry-cache.js";
+} from "../types.ts";
+import { EntryCache } from "./entry-cache.ts";
 
 const nothing: readonly Entry[] = [];
 

@@ -1,8 +1,8 @@
 import { describeCause } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import type { ConfigurationChange, MemberChange } from "../configuration/index.js";
-import { RaftError, type RaftErrorCode } from "../errors.js";
-import type { ProposalRejection } from "../messages.js";
+import type { ConfigurationChange, MemberChange } from "../configuration/index.ts";
+import { RaftError, type RaftErrorCode } from "../errors.ts";
+import type { ProposalRejection } from "../messages.ts";
 
 /** Errors with which a node rejects calls. */
 

@@ -1,10 +1,10 @@
 import { createArgumentError } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { type Configuration, emptyConfiguration, listMembers } from "../configuration/index.js";
-import type { LogStorage, StoredLog } from "../interfaces.js";
-import type { SnapshotMetadata } from "../types.js";
-import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-dependencies.js";
-import { replayMembership } from "./replay-membership.js";
+import { type Configuration, emptyConfiguration, listMembers } from "../configuration/index.ts";
+import type { LogStorage, StoredLog } from "../interfaces.ts";
+import type { SnapshotMetadata } from "../types.ts";
+import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-dependencies.ts";
+import { replayMembership } from "./replay-membership.ts";
 
 interface Stored {
   readonly log: StoredLog;

@@ -15,10 +15,10 @@ import {
   optional,
   rule,
 } from "@octopii/common";
-import { aConfiguration } from "../configuration/index.js";
-import type { LogStorage, SnapshotStorage, SnapshotWriter, StoredLog } from "../interfaces.js";
-import type { Entry, Index, SnapshotMetadata } from "../types.js";
-import { openChunks } from "./snapshots/snapshot-chunks.js";
+import { aConfiguration } from "../configuration/index.ts";
+import type { LogStorage, SnapshotStorage, SnapshotWriter, StoredLog } from "../interfaces.ts";
+import type { Entry, Index, SnapshotMetadata } from "../types.ts";
+import { openChunks } from "./snapshots/snapshot-chunks.ts";
 
 /** The log and snapshot storage of a node. */
 export interface Stores {

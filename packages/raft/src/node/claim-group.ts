@@ -1,6 +1,6 @@
 import { createArgumentError, shareAcrossCopies } from "@octopii/common";
-import type { GroupId } from "../types.js";
-import type { Stores } from "./checked-storage.js";
+import type { GroupId } from "../types.ts";
+import type { Stores } from "./checked-storage.ts";
 
 const groupsInUse = /* @__PURE__ */ shareAcrossCopies(
   "raftGroupsInUse.v1",

@@ -1,7 +1,7 @@
 import type { Logger, NodeId } from "@octopii/interfaces";
-import { describeConfiguration } from "../configuration/index.js";
-import { isWellFormed } from "../core/well-formed.js";
-import type { TraceEvent, TraceSink } from "../trace.js";
+import { describeConfiguration } from "../configuration/index.ts";
+import { isWellFormed } from "../core/well-formed.ts";
+import type { TraceEvent, TraceSink } from "../trace.ts";
 
 const blockedMoveWarnings = {
   address:

@@ -14,7 +14,7 @@ import {
   type RaftOptions,
   raftTable,
   validateCombination,
-} from "../options.js";
+} from "../options.ts";
 
 /** Options of a {@link RaftNode}: the protocol's and the driver's. */
 export interface RaftNodeOptions extends RaftOptions {

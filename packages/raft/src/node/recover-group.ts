@@ -1,12 +1,12 @@
 import { anObject, checkArgument, getErrorMessage, integer, withMethods } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { emptyConfiguration, encodeConfiguration } from "../configuration/index.js";
-import type { SnapshotStorage } from "../interfaces.js";
-import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
-import { checkStores } from "./checked-storage.js";
-import { claimGroup } from "./claim-group.js";
-import { findNewestSnapshot, inconsistent } from "./load-node-start.js";
-import type { RaftNodeDependencies } from "./node-dependencies.js";
+import { emptyConfiguration, encodeConfiguration } from "../configuration/index.ts";
+import type { SnapshotStorage } from "../interfaces.ts";
+import type { GroupId, Index, SnapshotMetadata, Term } from "../types.ts";
+import { checkStores } from "./checked-storage.ts";
+import { claimGroup } from "./claim-group.ts";
+import { findNewestSnapshot, inconsistent } from "./load-node-start.ts";
+import type { RaftNodeDependencies } from "./node-dependencies.ts";
 
 const aLogStorage = withMethods("a log storage", "load", "append", "install");
 

@@ -5,8 +5,8 @@ import {
   decodeConfigurationChange,
   type MembershipOutcome,
   restoreMembership,
-} from "../configuration/index.js";
-import type { Entry } from "../types.js";
+} from "../configuration/index.ts";
+import type { Entry } from "../types.ts";
 
 /** Returns the configuration after `entries`. Like a running node, it ignores invalid changes. */
 export function replayMembership(initial: Configuration, entries: readonly Entry[]): Configuration {

@@ -1,6 +1,6 @@
-import type { LogWrite } from "../core/input-output.js";
-import type { LogStorage } from "../interfaces.js";
-import type { GroupId, HardState, SnapshotMetadata } from "../types.js";
+import type { LogWrite } from "../core/input-output.ts";
+import type { LogStorage } from "../interfaces.ts";
+import type { GroupId, HardState, SnapshotMetadata } from "../types.ts";
 
 /** Callbacks of the {@link WriteQueue}. */
 export interface WriteEvents {

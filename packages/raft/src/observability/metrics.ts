@@ -1,10 +1,10 @@
 import { anObject, checkArgument, withMethods } from "@octopii/common";
 import type { MetricLabels, Metrics, NodeId } from "@octopii/interfaces";
-import type { Configuration } from "../configuration/index.js";
-import type { RaftStatus } from "../core/input-output.js";
-import type { RaftNodeEvent } from "../node/node-dependencies.js";
-import type { TraceEvent } from "../trace.js";
-import type { Entry, Index, Role, SnapshotMetadata } from "../types.js";
+import type { Configuration } from "../configuration/index.ts";
+import type { RaftStatus } from "../core/input-output.ts";
+import type { RaftNodeEvent } from "../node/node-dependencies.ts";
+import type { TraceEvent } from "../trace.ts";
+import type { Entry, Index, Role, SnapshotMetadata } from "../types.ts";
 
 /** Turns a node's events into metrics. */
 export interface RaftMetrics {

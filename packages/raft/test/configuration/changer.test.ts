@@ -10,14 +10,14 @@ import {
   maxConfigurationMembers,
   restoreMembership,
   simpleChange,
-} from "../../src/configuration/index.js";
+} from "../../src/configuration/index.ts";
 import {
   accepted,
   buildMembership,
   createConfiguration,
   expectRejection,
   steps,
-} from "./generators.js";
+} from "./generators.ts";
 
 describe("simple changes", () => {
   it("adds, promotes, demotes and removes one member at a time", () => {

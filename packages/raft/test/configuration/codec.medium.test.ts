@@ -11,8 +11,8 @@ import {
   type MemberChange,
   maxChangeContextBytes,
   type Transition,
-} from "../../src/configuration/index.js";
-import { anySteps, buildMembership, createConfiguration, steps } from "./generators.js";
+} from "../../src/configuration/index.ts";
+import { anySteps, buildMembership, createConfiguration, steps } from "./generators.ts";
 
 const transition = fc.constantFrom<Transition>("auto", "implicit", "explicit");
 

@@ -8,7 +8,7 @@ import {
   type Membership,
   type MembershipOutcome,
   simpleChange,
-} from "../../src/configuration/index.js";
+} from "../../src/configuration/index.ts";
 
 const letters = { v: "addVoter", l: "addLearner", r: "removeNode", u: "updateNode" } as const;
 

@@ -16,9 +16,9 @@ import {
   restoreMembership,
   simpleChange,
   type Transition,
-} from "../../src/configuration/index.js";
-import { jointVoteResult } from "../../src/quorum.js";
-import { accepted, anySteps, buildMembership, stepsExceptNode1 } from "./generators.js";
+} from "../../src/configuration/index.ts";
+import { jointVoteResult } from "../../src/quorum.ts";
+import { accepted, anySteps, buildMembership, stepsExceptNode1 } from "./generators.ts";
 
 /** Like `toStrictEqual`, but much faster when the values are equal. */
 function expectEqual(actual: unknown, expected: unknown): void {

@@ -11,8 +11,8 @@ import {
   maxConfigurationChanges,
   maxConfigurationMembers,
   type Transition,
-} from "../../src/configuration/index.js";
-import { createConfiguration, steps } from "./generators.js";
+} from "../../src/configuration/index.ts";
+import { createConfiguration, steps } from "./generators.ts";
 
 describe("a valid configuration", () => {
   it.each<Partial<Configuration>>([

@@ -5,8 +5,8 @@ import {
   createMemorySnapshotStorage,
   type LogStorageFixture,
   type SnapshotStorageFixture,
-} from "../../src/conformance/index.js";
-import type { LogStorage, SnapshotStorage } from "../../src/index.js";
+} from "../../src/conformance/index.ts";
+import type { LogStorage, SnapshotStorage } from "../../src/index.ts";
 
 /** The number of microtasks that a simulated write takes. */
 const microtasksPerWrite = 4;

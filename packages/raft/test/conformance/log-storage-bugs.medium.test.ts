@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { type ConformanceCase, testLogStorage } from "../../src/conformance/index.js";
-import type { Entry, LogStorage, StoredLog } from "../../src/index.js";
-import { listFailures, logFixture, microtaskScheduler, runCase, type Wrap } from "./fixtures.js";
+import { type ConformanceCase, testLogStorage } from "../../src/conformance/index.ts";
+import type { Entry, LogStorage, StoredLog } from "../../src/index.ts";
+import { listFailures, logFixture, microtaskScheduler, runCase, type Wrap } from "./fixtures.ts";
 
 /** Injects a bug: the methods in `changed` replace those of the correct storage. */
 function withBug(storage: LogStorage, changed: Partial<LogStorage>): LogStorage {

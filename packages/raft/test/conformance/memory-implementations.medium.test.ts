@@ -1,6 +1,6 @@
 import { describe, test } from "vitest";
-import { testLogStorage, testSnapshotStorage } from "../../src/conformance/index.js";
-import { logFixture, microtaskScheduler, requireLoadFirst, snapshotFixture } from "./fixtures.js";
+import { testLogStorage, testSnapshotStorage } from "../../src/conformance/index.ts";
+import { logFixture, microtaskScheduler, requireLoadFirst, snapshotFixture } from "./fixtures.ts";
 
 describe("the in-memory implementations pass the conformance suites", () => {
   const faults = ["failWrites", "corrupt"] as const;

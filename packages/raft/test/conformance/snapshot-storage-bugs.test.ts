@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { type ConformanceCase, testSnapshotStorage } from "../../src/conformance/index.js";
-import type { SnapshotStorage, SnapshotWriter } from "../../src/index.js";
-import { listFailures, runCase, snapshotFixture, type Wrap, waitMicrotasks } from "./fixtures.js";
+import { type ConformanceCase, testSnapshotStorage } from "../../src/conformance/index.ts";
+import type { SnapshotStorage, SnapshotWriter } from "../../src/index.ts";
+import { listFailures, runCase, snapshotFixture, type Wrap, waitMicrotasks } from "./fixtures.ts";
 
 /** Injects a bug: the methods in `changed` replace those of the correct storage. */
 function withBug(storage: SnapshotStorage, changed: Partial<SnapshotStorage>): SnapshotStorage {

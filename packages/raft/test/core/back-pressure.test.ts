@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { createLeader } from "./leader.js";
-import { accepted } from "./messages.js";
-import { TestReplica } from "./replica.js";
+import { createLeader } from "./leader.ts";
+import { accepted } from "./messages.ts";
+import { TestReplica } from "./replica.ts";
 
 const kibibyte = 1024;
 const options = {

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { Progress } from "../../src/core/progress.js";
-import { RaftState } from "../../src/core/raft-state.js";
-import type { Message } from "../../src/index.js";
-import { resolveRaftCoreOptions } from "../../src/options.js";
-import { enableProgressChecks } from "./check-progress.js";
+import { Progress } from "../../src/core/progress.ts";
+import { RaftState } from "../../src/core/raft-state.ts";
+import type { Message } from "../../src/index.ts";
+import { resolveRaftCoreOptions } from "../../src/options.ts";
+import { enableProgressChecks } from "./check-progress.ts";
 
 enableProgressChecks();
 

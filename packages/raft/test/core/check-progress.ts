@@ -1,6 +1,6 @@
-import type { Progress } from "../../src/core/progress.js";
-import { RaftState } from "../../src/core/raft-state.js";
-import type { Message } from "../../src/messages.js";
+import type { Progress } from "../../src/core/progress.ts";
+import { RaftState } from "../../src/core/raft-state.ts";
+import type { Message } from "../../src/messages.ts";
 
 const { send } = RaftState.prototype;
 /** Each record's values at its previous check. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { group, TestCluster, TestReplica } from "./cluster.js";
-import { createLeader } from "./leader.js";
+import { group, TestCluster, TestReplica } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
 import {
   accepted,
   append,
@@ -8,7 +8,7 @@ import {
   heartbeatResponse,
   preVote,
   requestVote,
-} from "./messages.js";
+} from "./messages.ts";
 
 const route = { from: 2, to: 1, term: 1 };
 

@@ -1,11 +1,11 @@
-import type { MemberChange } from "../../src/configuration/index.js";
-import type { RaftInput } from "../../src/core/index.js";
-import type { ChangeResult } from "../../src/core/input-output.js";
-import type { Configuration, ConfigurationChange, HardState, Message } from "../../src/index.js";
-import type { RaftCoreConfig } from "../../src/options.js";
-import { group, TestReplica } from "./replica.js";
+import type { MemberChange } from "../../src/configuration/index.ts";
+import type { RaftInput } from "../../src/core/index.ts";
+import type { ChangeResult } from "../../src/core/input-output.ts";
+import type { Configuration, ConfigurationChange, HardState, Message } from "../../src/index.ts";
+import type { RaftCoreConfig } from "../../src/options.ts";
+import { group, TestReplica } from "./replica.ts";
 
-export { bytes, group, TestReplica, texts } from "./replica.js";
+export { bytes, group, TestReplica, texts } from "./replica.ts";
 
 /** A group of test replicas on a synchronous network that delivers every message by default. */
 export class TestCluster {

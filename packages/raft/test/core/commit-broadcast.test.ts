@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import type { Message } from "../../src/index.js";
-import { change, TestCluster } from "./cluster.js";
-import { createLeader, createReplicatingLeader, propose } from "./leader.js";
-import { accepted, only } from "./messages.js";
-import { bytes, group, TestReplica } from "./replica.js";
+import type { Message } from "../../src/index.ts";
+import { change, TestCluster } from "./cluster.ts";
+import { createLeader, createReplicatingLeader, propose } from "./leader.ts";
+import { accepted, only } from "./messages.ts";
+import { bytes, group, TestReplica } from "./replica.ts";
 
 const route = { from: 2, to: 1, term: 1 };
 

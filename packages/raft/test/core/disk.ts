@@ -1,11 +1,11 @@
-import type { LogWrite, RaftCoreStart } from "../../src/core/index.js";
+import type { LogWrite, RaftCoreStart } from "../../src/core/index.ts";
 import type {
   Configuration,
   Entry,
   HardState,
   SnapshotMetadata,
   TermRun,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 /** A stored snapshot: its metadata and the commands applied up to it. */
 export interface StoredSnapshot {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Message } from "../../src/index.js";
-import { bytes, TestCluster } from "./cluster.js";
+import type { Message } from "../../src/index.ts";
+import { bytes, TestCluster } from "./cluster.ts";
 
 const route = { group: 0, from: 1, to: 3, term: 5 } as const;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { bytes, TestCluster } from "./cluster.js";
+import { bytes, TestCluster } from "./cluster.ts";
 
 function createCluster(size: number, options = {}): TestCluster {
   const cluster = new TestCluster(size, options);

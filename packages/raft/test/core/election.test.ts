@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { bytes, TestCluster, texts } from "./cluster.js";
+import { bytes, TestCluster, texts } from "./cluster.ts";
 
 describe("election", () => {
   it("elects the first node to time out in a new term (Raft §5.2)", () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { bytes, TestCluster, type TestReplica } from "./cluster.js";
-import { createLeader, summarizeAppends } from "./leader.js";
-import { accepted, heartbeatResponse, rejected } from "./messages.js";
+import { bytes, TestCluster, type TestReplica } from "./cluster.ts";
+import { createLeader, summarizeAppends } from "./leader.ts";
+import { accepted, heartbeatResponse, rejected } from "./messages.ts";
 
 const route = { from: 2, to: 1, term: 1 };
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { bytes, TestCluster, type TestReplica } from "./cluster.js";
-import { createReplicatingLeader, propose, summarizeAppends } from "./leader.js";
-import { accepted, heartbeatResponse, only } from "./messages.js";
+import { bytes, TestCluster, type TestReplica } from "./cluster.ts";
+import { createReplicatingLeader, propose, summarizeAppends } from "./leader.ts";
+import { accepted, heartbeatResponse, only } from "./messages.ts";
 
 const route = { from: 2, to: 1, term: 1 };
 

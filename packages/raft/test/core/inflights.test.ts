@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Inflights } from "../../src/core/inflights.js";
+import { Inflights } from "../../src/core/inflights.ts";
 
 describe("Inflights", () => {
   it("becomes full at the message limit", () => {

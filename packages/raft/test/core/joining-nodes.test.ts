@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
+import { bytes, change, group, TestCluster, TestReplica } from "./cluster.ts";
 import {
   append,
   createSnapshot,
@@ -8,7 +8,7 @@ import {
   preVote,
   requestVote,
   timeoutNow,
-} from "./messages.js";
+} from "./messages.ts";
 
 const joiningHardState = { nonVotingUntilIndex: Number.MAX_SAFE_INTEGER };
 

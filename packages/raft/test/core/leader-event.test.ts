@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { TestReplica } from "./cluster.js";
-import { createLeader } from "./leader.js";
-import { heartbeat } from "./messages.js";
+import { TestReplica } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
+import { heartbeat } from "./messages.ts";
 
 it("reports a leader that arrives with a new term once, also if it led before", () => {
   const replica = new TestReplica(1);

@@ -1,6 +1,6 @@
-import type { AppendEntries, Message } from "../../src/index.js";
-import { accepted, only, vote } from "./messages.js";
-import { bytes, type Setup, TestReplica } from "./replica.js";
+import type { AppendEntries, Message } from "../../src/index.ts";
+import { accepted, only, vote } from "./messages.ts";
+import { bytes, type Setup, TestReplica } from "./replica.ts";
 
 /** Options for Raft as in the paper, without the extensions of the thesis. */
 export const paperOptions = {

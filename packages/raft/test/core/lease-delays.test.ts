@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { Message } from "../../src/index.js";
-import { bytes, TestCluster, TestReplica } from "./cluster.js";
-import { heartbeat, only, preVote, preVoteResponse, requestVote } from "./messages.js";
+import type { Message } from "../../src/index.ts";
+import { bytes, TestCluster, TestReplica } from "./cluster.ts";
+import { heartbeat, only, preVote, preVoteResponse, requestVote } from "./messages.ts";
 
 /** Returns the messages addressed to `to`. */
 const filterByRecipient = (messages: readonly Message[], to: number): Message[] =>

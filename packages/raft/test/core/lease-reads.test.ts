@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { bytes, change, TestCluster, TestReplica } from "./cluster.js";
-import { createLeader } from "./leader.js";
+import { bytes, change, TestCluster, TestReplica } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
 import {
   accepted,
   append,
@@ -13,7 +13,7 @@ import {
   requestVote,
   timeoutNow,
   vote,
-} from "./messages.js";
+} from "./messages.ts";
 
 const options = { leaseReads: true, maxClockDrift: 0.1 };
 /** (10 ticks - 1) * (1 - 0.1) */

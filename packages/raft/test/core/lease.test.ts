@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Lease } from "../../src/core/lease.js";
+import { Lease } from "../../src/core/lease.ts";
 
 describe("Lease", () => {
   it("lasts (electionTicks - 1) * (1 - maxClockDrift) from sending the confirmed round", () => {

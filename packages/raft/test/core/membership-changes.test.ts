@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { encodeConfigurationChange, leaveJointChange } from "../../src/configuration/index.js";
-import { bytes, change, group, TestCluster } from "./cluster.js";
-import { createLeader } from "./leader.js";
-import { accepted, heartbeatResponse, only } from "./messages.js";
+import { encodeConfigurationChange, leaveJointChange } from "../../src/configuration/index.ts";
+import { bytes, change, group, TestCluster } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
+import { accepted, heartbeatResponse, only } from "./messages.ts";
 
 /** Creates a cluster of three with a leader, and two nodes that are ready to join. */
 function createCluster(): TestCluster {

@@ -5,7 +5,7 @@ import type {
   InstallSnapshot,
   Message,
   SnapshotMetadata,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 import type {
   AppendEntriesResponse,
   Heartbeat,
@@ -15,8 +15,8 @@ import type {
   RequestVote,
   RequestVoteResponse,
   TimeoutNow,
-} from "../../src/messages.js";
-import { bytes, group } from "./replica.js";
+} from "../../src/messages.ts";
+import { bytes, group } from "./replica.ts";
 
 /** The header fields of a test message. Other omitted fields default to 0, empty or false. */
 interface Route {

@@ -1,8 +1,8 @@
 import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { PendingWrites } from "../../src/core/pending-writes.js";
-import type { Message } from "../../src/index.js";
-import { TestReplica } from "./cluster.js";
+import { PendingWrites } from "../../src/core/pending-writes.ts";
+import type { Message } from "../../src/index.ts";
+import { TestReplica } from "./cluster.ts";
 import {
   accepted,
   append,
@@ -12,7 +12,7 @@ import {
   only,
   requestVote,
   vote,
-} from "./messages.js";
+} from "./messages.ts";
 
 /** Creates a follower that has received `messages` and has not completed any write. */
 function follower(...messages: Message[]): TestReplica {

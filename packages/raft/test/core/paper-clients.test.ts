@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { bytes, group, TestCluster, TestReplica } from "./cluster.js";
-import { createLeader } from "./leader.js";
-import { accepted, heartbeat, heartbeatResponse, only } from "./messages.js";
+import { bytes, group, TestCluster, TestReplica } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
+import { accepted, heartbeat, heartbeatResponse, only } from "./messages.ts";
 
 const read = (id: number) => ({ id, lease: false });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { bytes, change, group, TestCluster, TestReplica, texts } from "./cluster.js";
-import { createLeader } from "./leader.js";
+import { bytes, change, group, TestCluster, TestReplica, texts } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
 import {
   accepted,
   append,
@@ -10,7 +10,7 @@ import {
   only,
   rejected,
   requestVote,
-} from "./messages.js";
+} from "./messages.ts";
 
 const route = { from: 2, to: 1 };
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { Message } from "../../src/index.js";
-import { group, TestCluster, TestReplica } from "./cluster.js";
-import { createLeader, paperOptions } from "./leader.js";
+import type { Message } from "../../src/index.ts";
+import { group, TestCluster, TestReplica } from "./cluster.ts";
+import { createLeader, paperOptions } from "./leader.ts";
 import {
   accepted,
   append,
@@ -10,7 +10,7 @@ import {
   only,
   requestVote,
   vote,
-} from "./messages.js";
+} from "./messages.ts";
 
 const options = paperOptions;
 const follower = (term: number): TestReplica =>

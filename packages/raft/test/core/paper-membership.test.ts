@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { encodeConfigurationChange } from "../../src/configuration/index.js";
-import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
-import { createLeader } from "./leader.js";
-import { accepted, append, heartbeat, only, preVote, requestVote, vote } from "./messages.js";
+import { encodeConfigurationChange } from "../../src/configuration/index.ts";
+import { bytes, change, group, TestCluster, TestReplica } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
+import { accepted, append, heartbeat, only, preVote, requestVote, vote } from "./messages.ts";
 
 const joint = group([4, 5, 6], { votersOutgoing: [1, 2, 3] });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { bytes, group, TestCluster, TestReplica, texts } from "./cluster.js";
-import { createLeader, paperOptions } from "./leader.js";
-import { accepted, append, heartbeat, heartbeatResponse, only, rejected } from "./messages.js";
+import { bytes, group, TestCluster, TestReplica, texts } from "./cluster.ts";
+import { createLeader, paperOptions } from "./leader.ts";
+import { accepted, append, heartbeat, heartbeatResponse, only, rejected } from "./messages.ts";
 
 const options = paperOptions;
 const route = { from: 2, to: 1 };

@@ -1,9 +1,9 @@
 import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import type { Entry, Message } from "../../src/index.js";
-import { bytes, group, TestCluster, TestReplica, texts } from "./cluster.js";
-import { createLeader, paperOptions } from "./leader.js";
-import { accepted, append, only, requestVote } from "./messages.js";
+import type { Entry, Message } from "../../src/index.ts";
+import { bytes, group, TestCluster, TestReplica, texts } from "./cluster.ts";
+import { createLeader, paperOptions } from "./leader.ts";
+import { accepted, append, only, requestVote } from "./messages.ts";
 
 const options = paperOptions;
 

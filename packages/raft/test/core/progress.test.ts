@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { bytes, group, TestCluster, TestReplica } from "./cluster.js";
-import { createLeader, createReplicatingLeader, propose, summarizeAppends } from "./leader.js";
-import { accepted, append, heartbeatResponse, only, rejected } from "./messages.js";
+import { bytes, group, TestCluster, TestReplica } from "./cluster.ts";
+import { createLeader, createReplicatingLeader, propose, summarizeAppends } from "./leader.ts";
+import { accepted, append, heartbeatResponse, only, rejected } from "./messages.ts";
 
 const route = { from: 2, to: 1, term: 1 };
 

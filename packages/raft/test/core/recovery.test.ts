@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Message } from "../../src/index.js";
-import { bytes, change, TestCluster } from "./cluster.js";
+import type { Message } from "../../src/index.ts";
+import { bytes, change, TestCluster } from "./cluster.ts";
 
 /** Crashes a node and removes all but its first `keep` entries from its disk. */
 function loseTail(cluster: TestCluster, id: number, keep: number): void {

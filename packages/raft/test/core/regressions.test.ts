@@ -1,9 +1,9 @@
 import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { RaftCore } from "../../src/core/index.js";
-import type { Message } from "../../src/index.js";
-import { bytes, change, group, TestCluster, TestReplica, texts } from "./cluster.js";
-import { createLeader } from "./leader.js";
+import { RaftCore } from "../../src/core/index.ts";
+import type { Message } from "../../src/index.ts";
+import { bytes, change, group, TestCluster, TestReplica, texts } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
 import {
   accepted,
   append,
@@ -16,7 +16,7 @@ import {
   preVoteResponse,
   requestVote,
   vote,
-} from "./messages.js";
+} from "./messages.ts";
 
 /**
  * Bugs reported in other Raft implementations. Driver bugs (a hung peer, a snapshot held in memory,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { group, TestReplica } from "./cluster.js";
-import { paperOptions } from "./leader.js";
-import { requestVote } from "./messages.js";
+import { group, TestReplica } from "./cluster.ts";
+import { paperOptions } from "./leader.ts";
+import { requestVote } from "./messages.ts";
 
 describe("a rejected vote request", () => {
   // Found by the simulator: the only voter that could win had an election delay, and a rejected

@@ -1,14 +1,14 @@
 import { describe, expect, it } from "vitest";
-import { maxConfigurationChanges } from "../../src/configuration/change.js";
+import { maxConfigurationChanges } from "../../src/configuration/change.ts";
 import {
   leaveJointChange,
   type MemberChange,
   maxConfigurationMembers,
-} from "../../src/configuration/index.js";
-import type { ChangeRejection } from "../../src/core/input-output.js";
-import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
-import { createLeader } from "./leader.js";
-import { accepted, heartbeatResponse } from "./messages.js";
+} from "../../src/configuration/index.ts";
+import type { ChangeRejection } from "../../src/core/input-output.ts";
+import { bytes, change, group, TestCluster, TestReplica } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
+import { accepted, heartbeatResponse } from "./messages.ts";
 
 const route = { from: 2, to: 1, term: 1 };
 const cost = 256;

@@ -1,12 +1,12 @@
 import type { Random } from "@octopii/interfaces";
-import { type LogWrite, RaftCore, type RaftInput, type RaftOutput } from "../../src/core/index.js";
+import { type LogWrite, RaftCore, type RaftInput, type RaftOutput } from "../../src/core/index.ts";
 import type {
   ApplyRange,
   ChangeResult,
   FetchRequest,
   ProposalResult,
   ReadReady,
-} from "../../src/core/input-output.js";
+} from "../../src/core/input-output.ts";
 import type {
   Configuration,
   Entry,
@@ -16,10 +16,10 @@ import type {
   RaftStatus,
   SnapshotMetadata,
   TraceEvent,
-} from "../../src/index.js";
-import type { RaftCoreConfig } from "../../src/options.js";
-import { enableProgressChecks } from "./check-progress.js";
-import { TestDisk } from "./disk.js";
+} from "../../src/index.ts";
+import type { RaftCoreConfig } from "../../src/options.ts";
+import { enableProgressChecks } from "./check-progress.ts";
+import { TestDisk } from "./disk.ts";
 
 enableProgressChecks();
 

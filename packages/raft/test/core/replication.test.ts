@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { AppendEntries, Message } from "../../src/index.js";
-import { bytes, TestCluster, texts } from "./cluster.js";
+import type { AppendEntries, Message } from "../../src/index.ts";
+import { bytes, TestCluster, texts } from "./cluster.ts";
 
 const read = (id: number) => ({ id, lease: false });
 

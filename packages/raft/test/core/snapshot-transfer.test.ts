@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { bytes, change, group, TestCluster, type TestReplica } from "./cluster.js";
-import { createLeader } from "./leader.js";
-import { accepted, createSnapshot, heartbeatResponse, only, rejected } from "./messages.js";
+import { bytes, change, group, TestCluster, type TestReplica } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
+import { accepted, createSnapshot, heartbeatResponse, only, rejected } from "./messages.ts";
 
 describe("sending snapshots", () => {
   const peer = { from: 3, to: 1, term: 2 };

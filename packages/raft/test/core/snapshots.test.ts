@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { SnapshotMetadata } from "../../src/index.js";
-import { group, TestReplica } from "./cluster.js";
+import type { SnapshotMetadata } from "../../src/index.ts";
+import { group, TestReplica } from "./cluster.ts";
 import {
   accepted,
   append,
@@ -9,7 +9,7 @@ import {
   install,
   preVote,
   requestVote,
-} from "./messages.js";
+} from "./messages.ts";
 
 const route = { from: 2, to: 1, term: 4 };
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { Message } from "../../src/index.js";
-import type { RaftCoreConfig } from "../../src/options.js";
-import { recoveringIndex } from "../../src/types.js";
-import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
+import type { Message } from "../../src/index.ts";
+import type { RaftCoreConfig } from "../../src/options.ts";
+import { recoveringIndex } from "../../src/types.ts";
+import { bytes, change, group, TestCluster, TestReplica } from "./cluster.ts";
 import {
   accepted,
   heartbeat,
@@ -11,8 +11,8 @@ import {
   preVoteResponse,
   requestVote,
   vote,
-} from "./messages.js";
-import type { Setup } from "./replica.js";
+} from "./messages.ts";
+import type { Setup } from "./replica.ts";
 
 const storageIds = { 1: 10, 2: 20, 3: 30 };
 const newId = Number.MAX_SAFE_INTEGER;

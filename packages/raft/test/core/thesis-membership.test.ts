@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { encodeConfigurationChange, leaveJointChange } from "../../src/configuration/index.js";
-import type { Message } from "../../src/index.js";
-import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
-import { createLeader } from "./leader.js";
-import { accepted, append, heartbeat, only, timeoutNow } from "./messages.js";
+import { encodeConfigurationChange, leaveJointChange } from "../../src/configuration/index.ts";
+import type { Message } from "../../src/index.ts";
+import { bytes, change, group, TestCluster, TestReplica } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
+import { accepted, append, heartbeat, only, timeoutNow } from "./messages.ts";
 
 describe("thesis §4.1, one server at a time", () => {
   it("§4.1: uses one entry and a barrier for a single change, without joint consensus", () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { Message } from "../../src/index.js";
-import { TestCluster, TestReplica } from "./cluster.js";
-import { append, heartbeat, only, preVote, preVoteResponse, requestVote } from "./messages.js";
+import type { Message } from "../../src/index.ts";
+import { TestCluster, TestReplica } from "./cluster.ts";
+import { append, heartbeat, only, preVote, preVoteResponse, requestVote } from "./messages.ts";
 
 const route = { from: 2, to: 1, term: 4 };
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { Message } from "../../src/index.js";
-import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
-import { createLeader } from "./leader.js";
-import { accepted, append, heartbeat, heartbeatResponse, only } from "./messages.js";
+import type { Message } from "../../src/index.ts";
+import { bytes, change, group, TestCluster, TestReplica } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
+import { accepted, append, heartbeat, heartbeatResponse, only } from "./messages.ts";
 
 const read = (id: number) => ({ id, lease: false });
 const route = { from: 2, to: 1, term: 1 };

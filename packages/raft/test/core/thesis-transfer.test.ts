@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { encodeConfigurationChange } from "../../src/configuration/index.js";
-import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
-import { createLeader } from "./leader.js";
+import { encodeConfigurationChange } from "../../src/configuration/index.ts";
+import { bytes, change, group, TestCluster, TestReplica } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
 import {
   accepted,
   append,
@@ -13,7 +13,7 @@ import {
   requestVote,
   timeoutNow,
   vote,
-} from "./messages.js";
+} from "./messages.ts";
 
 /** Creates a leader whose follower 2 is up to date and whose follower 3 has no entries. */
 function leader(options = {}): TestReplica {

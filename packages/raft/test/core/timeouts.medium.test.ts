@@ -1,8 +1,8 @@
 import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { group, TestReplica } from "./cluster.js";
-import { paperOptions } from "./leader.js";
-import { heartbeat, only, requestVote, timeoutNow } from "./messages.js";
+import { group, TestReplica } from "./cluster.ts";
+import { paperOptions } from "./leader.ts";
+import { heartbeat, only, requestVote, timeoutNow } from "./messages.ts";
 
 /** Returns the number of ticks without messages until `replica` campaigns. */
 function ticksToCampaign(replica: TestReplica): number {

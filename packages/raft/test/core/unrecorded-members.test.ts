@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
+import { bytes, change, group, TestCluster, TestReplica } from "./cluster.ts";
 
 function mount(cluster: TestCluster, id: number, storageId: number): void {
   const setup = { configuration: group([1, 2]), identity: { storageId } };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { encodeConfigurationChange } from "../../src/configuration/index.js";
-import type { Entry } from "../../src/index.js";
-import { change, group, TestCluster, TestReplica } from "./cluster.js";
+import { encodeConfigurationChange } from "../../src/configuration/index.ts";
+import type { Entry } from "../../src/index.ts";
+import { change, group, TestCluster, TestReplica } from "./cluster.ts";
 import {
   append,
   heartbeat,
@@ -10,7 +10,7 @@ import {
   preVoteResponse,
   requestVote,
   vote,
-} from "./messages.js";
+} from "./messages.ts";
 
 /** A replica whose log ends with an uncommitted change that adds voter 4. */
 function withChange(id = 1): TestReplica {

@@ -1,9 +1,9 @@
 import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { RaftCore } from "../../src/core/index.js";
-import type { Message } from "../../src/index.js";
-import { group, TestReplica } from "./cluster.js";
-import { createLeader } from "./leader.js";
+import { RaftCore } from "../../src/core/index.ts";
+import type { Message } from "../../src/index.ts";
+import { group, TestReplica } from "./cluster.ts";
+import { createLeader } from "./leader.ts";
 import {
   accepted,
   append,
@@ -18,7 +18,7 @@ import {
   requestVote,
   timeoutNow,
   vote,
-} from "./messages.js";
+} from "./messages.ts";
 
 const route = { from: 2, to: 1, term: 3 };
 const rejectedRead = {

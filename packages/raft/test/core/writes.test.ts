@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { bytes, TestReplica } from "./cluster.js";
-import { createLeader, createReplicatingLeader } from "./leader.js";
+import { bytes, TestReplica } from "./cluster.ts";
+import { createLeader, createReplicatingLeader } from "./leader.ts";
 import {
   accepted,
   append,
@@ -9,7 +9,7 @@ import {
   install,
   preVote,
   requestVote,
-} from "./messages.js";
+} from "./messages.ts";
 
 const route = { from: 2, to: 1, term: 1 };
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import type { Configuration } from "../../src/index.js";
-import type { ClusterSetup } from "../property/cluster.js";
-import { effort } from "../property/explore.js";
-import type { OracleLike } from "../property/oracle.js";
-import { FuzzCluster, type FuzzRun, runFuzzer } from "./fuzz-run.js";
-import { generateByzantine, mutate } from "./hostile-messages.js";
+import type { Configuration } from "../../src/index.ts";
+import type { ClusterSetup } from "../property/cluster.ts";
+import { effort } from "../property/explore.ts";
+import type { OracleLike } from "../property/oracle.ts";
+import { FuzzCluster, type FuzzRun, runFuzzer } from "./fuzz-run.ts";
+import { generateByzantine, mutate } from "./hostile-messages.ts";
 
 const messages = effort > 1 ? 3_000_000 : 300_000;
 

@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { isWellFormed } from "../../src/core/well-formed.js";
-import { decodeMessages, encodeMessages, type Message } from "../../src/index.js";
-import { effort } from "../property/explore.js";
-import { SeededRandom } from "../property/seeded-random.js";
-import { join, message } from "../wire/generators.js";
+import { isWellFormed } from "../../src/core/well-formed.ts";
+import { decodeMessages, encodeMessages, type Message } from "../../src/index.ts";
+import { effort } from "../property/explore.ts";
+import { SeededRandom } from "../property/seeded-random.ts";
+import { join, message } from "../wire/generators.ts";
 
 const frames = effort > 1 ? 2_000_000 : 150_000;
 

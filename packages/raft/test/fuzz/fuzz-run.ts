@@ -1,12 +1,12 @@
-import type { Message } from "../../src/index.js";
-import { SimulatedCluster } from "../property/cluster.js";
-import type { StoredSnapshot } from "../property/disk.js";
-import { createSchedule } from "../property/explore.js";
-import type { SimulatedReplica } from "../property/replica.js";
-import { act, baseWeights } from "../property/schedule.js";
-import { SeededRandom } from "../property/seeded-random.js";
-import { Violation } from "../property/violation.js";
-import type { FuzzTarget } from "./plausible-messages.js";
+import type { Message } from "../../src/index.ts";
+import { SimulatedCluster } from "../property/cluster.ts";
+import type { StoredSnapshot } from "../property/disk.ts";
+import { createSchedule } from "../property/explore.ts";
+import type { SimulatedReplica } from "../property/replica.ts";
+import { act, baseWeights } from "../property/schedule.ts";
+import { SeededRandom } from "../property/seeded-random.ts";
+import { Violation } from "../property/violation.ts";
+import type { FuzzTarget } from "./plausible-messages.ts";
 
 /** How many real messages are kept for replays. */
 const maxRecordedMessages = 400;

@@ -1,4 +1,4 @@
-import type { Message } from "../../src/index.js";
+import type { Message } from "../../src/index.ts";
 import {
   type FuzzTarget,
   generateEntries,
@@ -8,7 +8,7 @@ import {
   pickOtherMember,
   pickTerm,
   types,
-} from "./plausible-messages.js";
+} from "./plausible-messages.ts";
 
 /**
  * Generates a well-formed message that no correct peer sent and that Raft must tolerate. It

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { InstallSnapshot, Message, PeerReceiver } from "../../src/index.js";
-import { catchError, Group, set } from "../node/group.js";
+import type { InstallSnapshot, Message, PeerReceiver } from "../../src/index.ts";
+import { catchError, Group, set } from "../node/group.ts";
 
 /** Values of the wrong type or range that untyped code might pass. */
 const badValues: readonly unknown[] = [

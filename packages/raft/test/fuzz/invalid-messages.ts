@@ -1,6 +1,6 @@
-import type { Configuration, Entry, Message } from "../../src/index.js";
-import type { MessageType } from "../../src/messages.js";
-import type { SeededRandom } from "../property/seeded-random.js";
+import type { Configuration, Entry, Message } from "../../src/index.ts";
+import type { MessageType } from "../../src/messages.ts";
+import type { SeededRandom } from "../property/seeded-random.ts";
 import {
   createConfiguration,
   type FuzzTarget,
@@ -10,7 +10,7 @@ import {
   pickTerm,
   responses,
   types,
-} from "./plausible-messages.js";
+} from "./plausible-messages.ts";
 
 const invalidNumbers: readonly unknown[] = [
   Number.NaN,

@@ -1,6 +1,6 @@
 import { hideRaftLimits } from "@octopii/common";
 import { describe, expect, it } from "vitest";
-import type { Message } from "../../src/index.js";
+import type { Message } from "../../src/index.ts";
 import {
   commandAt,
   GatedLog,
@@ -9,7 +9,7 @@ import {
   oneChunk,
   openScriptedNode,
   type ScriptedNode,
-} from "./scripted-node.js";
+} from "./scripted-node.ts";
 
 const configuration = {
   voters: [1, 2, 3],

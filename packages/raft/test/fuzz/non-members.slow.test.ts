@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { effort } from "../property/explore.js";
-import { checkInvariant } from "../property/violation.js";
-import { FuzzCluster, type FuzzRun, runFuzzer } from "./fuzz-run.js";
-import { generateHarmless } from "./hostile-messages.js";
-import { generateInvalid } from "./invalid-messages.js";
+import { effort } from "../property/explore.ts";
+import { checkInvariant } from "../property/violation.ts";
+import { FuzzCluster, type FuzzRun, runFuzzer } from "./fuzz-run.ts";
+import { generateHarmless } from "./hostile-messages.ts";
+import { generateInvalid } from "./invalid-messages.ts";
 
 /** The number of injected messages: impossible, malformed, stale, replayed or from non-members. */
 const messages = effort > 1 ? 7_000_000 : 700_000;

@@ -1,7 +1,7 @@
-import type { Configuration, Entry, Message, RaftStatus } from "../../src/index.js";
-import type { MessageType } from "../../src/messages.js";
-import type { LogImage } from "../property/log-image.js";
-import type { SeededRandom } from "../property/seeded-random.js";
+import type { Configuration, Entry, Message, RaftStatus } from "../../src/index.ts";
+import type { MessageType } from "../../src/messages.ts";
+import type { LogImage } from "../property/log-image.ts";
+import type { SeededRandom } from "../property/seeded-random.ts";
 
 /** Node ids that belong to no member. */
 export const nonMemberIds = [77, 4_000_000_000, Number.MAX_SAFE_INTEGER];

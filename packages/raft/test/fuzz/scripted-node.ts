@@ -12,8 +12,8 @@ import {
   type SnapshotMetadata,
   type SnapshotStorage,
   type StateMachine,
-} from "../../src/index.js";
-import { LogImage } from "../property/log-image.js";
+} from "../../src/index.ts";
+import { LogImage } from "../property/log-image.ts";
 
 /** Blocks callers of `wait()` until the test opens it. */
 class Gate {

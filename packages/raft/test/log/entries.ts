@@ -1,4 +1,4 @@
-import type { Entry } from "../../src/index.js";
+import type { Entry } from "../../src/index.ts";
 
 /** Creates one entry of `size` bytes for each term, starting at index `first`. */
 export const entries = (first: number, terms: readonly number[], size = 0): Entry[] =>

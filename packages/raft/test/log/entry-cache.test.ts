@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Entry } from "../../src/index.js";
-import { EntryCache } from "../../src/log/entry-cache.js";
-import { entryMemoryBytes } from "../../src/types.js";
-import { entries } from "./entries.js";
+import type { Entry } from "../../src/index.ts";
+import { EntryCache } from "../../src/log/entry-cache.ts";
+import { entryMemoryBytes } from "../../src/types.ts";
+import { entries } from "./entries.ts";
 
 function createCache(first: number, count: number, size = 0): EntryCache {
   const cache = new EntryCache(first);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type LogStart, RaftLog } from "../../src/log/raft-log.js";
-import { entryMemoryBytes } from "../../src/types.js";
-import { entries } from "./entries.js";
+import { type LogStart, RaftLog } from "../../src/log/raft-log.ts";
+import { entryMemoryBytes } from "../../src/types.ts";
+import { entries } from "./entries.ts";
 
 const empty: LogStart = {
   compactedIndex: 0,

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { TermRuns } from "../../src/log/raft-log.js";
+import { TermRuns } from "../../src/log/raft-log.ts";
 
 /** Terms 0 1 1 2 2 2 5 at indexes 0 to 6. */
 const runs = (): TermRuns =>

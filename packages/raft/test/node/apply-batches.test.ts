@@ -1,6 +1,6 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { Group, set } from "./group.js";
+import { Group, set } from "./group.ts";
 
 const maxCommands = 1_024;
 const microsecondsEach = 10;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Group } from "./group.js";
+import { Group } from "./group.ts";
 
 it("ignores repeated campaign() calls during a campaign", async () => {
   const group = new Group({ options: { electionTicks: 1_000 } });

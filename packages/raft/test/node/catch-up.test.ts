@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import type { RaftStatus } from "../../src/index.js";
-import { stoppedError } from "../../src/node/call-errors.js";
-import { CatchUp } from "../../src/node/calls/catch-up.js";
-import { Waiter } from "../../src/node/calls/waiter.js";
-import { drain, withVoters } from "./group.js";
+import type { RaftStatus } from "../../src/index.ts";
+import { stoppedError } from "../../src/node/call-errors.ts";
+import { CatchUp } from "../../src/node/calls/catch-up.ts";
+import { Waiter } from "../../src/node/calls/waiter.ts";
+import { drain, withVoters } from "./group.ts";
 
 const electionTimeoutMs = 100;
 

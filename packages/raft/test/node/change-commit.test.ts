@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { openLeadingNode } from "./leader-fixture.js";
+import { openLeadingNode } from "./leader-fixture.ts";
 
 describe("a membership change", () => {
   // Node 2 is shut down after its removal. If node 1 then restarted without knowing that the

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { ConfigurationChange } from "../../src/index.js";
-import { catchError, Group } from "./group.js";
+import type { ConfigurationChange } from "../../src/index.ts";
+import { catchError, Group } from "./group.ts";
 
 type Steps = ConfigurationChange["changes"];
 const promotion = { type: "addVoter", nodeId: 4 } as const;

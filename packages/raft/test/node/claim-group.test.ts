@@ -3,15 +3,15 @@ import {
   createMemoryLogStorage,
   createMemoryNetwork,
   createMemorySnapshotStorage,
-} from "../../src/conformance/index.js";
+} from "../../src/conformance/index.ts";
 import {
   inspectGroup,
   openRaftNode,
   type RaftNodeDependencies,
   recoverGroup,
-} from "../../src/index.js";
-import { withVoters } from "./group.js";
-import { createMemoryKeyValue } from "./memory-key-value.js";
+} from "../../src/index.ts";
+import { withVoters } from "./group.ts";
+import { createMemoryKeyValue } from "./memory-key-value.ts";
 
 const inUse = "another node is using group 0";
 
@@ -64,7 +64,7 @@ it("refuses a node of another copy of the package", async () => {
   const storage = createMemoryLogStorage();
   await open({ storage });
   vi.resetModules();
-  const copy = await import("../../src/index.js");
+  const copy = await import("../../src/index.ts");
   expect(copy.openRaftNode).not.toBe(openRaftNode);
   await expect(open({ storage }, 0, copy.openRaftNode)).rejects.toThrow(inUse);
 });

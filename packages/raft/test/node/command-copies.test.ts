@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { StateMachine } from "../../src/index.js";
-import { Group } from "./group.js";
+import type { StateMachine } from "../../src/index.ts";
+import { Group } from "./group.ts";
 
 it.each([
   ["apply", 1],

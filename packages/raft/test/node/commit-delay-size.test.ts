@@ -1,6 +1,6 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { expect, it } from "vitest";
-import { CommitDelay } from "../../src/node/commit-delay.js";
+import { CommitDelay } from "../../src/node/commit-delay.ts";
 
 it("holds the commit index after small proposals, but not after a large one", () => {
   const clock = { now: () => 0 } as Clock;

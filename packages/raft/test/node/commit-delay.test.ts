@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Group, type Member, set } from "./group.js";
+import { Group, type Member, set } from "./group.ts";
 
 /** Proposes `count` commands, each after the result of the previous one. */
 async function proposeInSequence(member: Member, count: number): Promise<void> {

@@ -8,8 +8,8 @@ import type {
   SnapshotStorage,
   SnapshotWriter,
   StoredLog,
-} from "../../src/index.js";
-import { createRecordingLogger, Group } from "./group.js";
+} from "../../src/index.ts";
+import { createRecordingLogger, Group } from "./group.ts";
 
 /** Returns `target` with some of its methods replaced, by any value. */
 function override<Target extends object>(target: Target, methods: object): Target {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.js";
-import { openRaftNode } from "../../src/index.js";
-import { RecordedMetrics } from "../observability/recorded-metrics.js";
-import { drain, Group, set, withVoters } from "./group.js";
-import { createMemoryKeyValue } from "./memory-key-value.js";
+import { createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.ts";
+import { openRaftNode } from "../../src/index.ts";
+import { RecordedMetrics } from "../observability/recorded-metrics.ts";
+import { drain, Group, set, withVoters } from "./group.ts";
+import { createMemoryKeyValue } from "./memory-key-value.ts";
 
 describe("optional dependencies", () => {
   it("defaults to the system clock, scheduler and random source", async () => {

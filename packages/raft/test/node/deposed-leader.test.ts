@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { catchError, Group, set } from "./group.js";
+import { catchError, Group, set } from "./group.ts";
 
 describe("a leader that is deposed with uncommitted proposals", () => {
   it("redirects new proposals to its successor and fails the overwritten ones", async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { resolveRaftNodeOptions } from "../../src/node/node-options.js";
-import { resolveRaftCoreOptions } from "../../src/options.js";
+import { resolveRaftNodeOptions } from "../../src/node/node-options.ts";
+import { resolveRaftCoreOptions } from "../../src/options.ts";
 
 it("raises maxUncommittedBytes to maxEntryBytes unless it is set", () => {
   for (const resolve of [resolveRaftNodeOptions, resolveRaftCoreOptions]) {

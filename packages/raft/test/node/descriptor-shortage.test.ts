@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { Group, set } from "./group.js";
+import { Group, set } from "./group.ts";
 
 /** Restarts a follower, whose reads of the entries to replay fail `times` times. */
 async function replayWithFailures(code: string, times: number) {

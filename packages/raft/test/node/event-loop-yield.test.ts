@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Entry, RaftNodeOptions, StateMachine } from "../../src/index.js";
-import { Group, type OverrideDependencies } from "./group.js";
+import type { Entry, RaftNodeOptions, StateMachine } from "../../src/index.ts";
+import { Group, type OverrideDependencies } from "./group.ts";
 
 /** Simulates CPU time, and records the longest stretch of work without an event loop turn. */
 class Thread {

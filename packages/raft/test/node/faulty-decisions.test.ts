@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
-import { createRecordingLogger, Group } from "./group.js";
+import { createRecordingLogger, Group } from "./group.ts";
 
 describe.each([
   ["nothing", () => undefined, "not undefined"],

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { StateMachine } from "../../src/index.js";
-import { Group, set } from "./group.js";
+import type { StateMachine } from "../../src/index.ts";
+import { Group, set } from "./group.ts";
 
 it("resets once, and applies no command until the first snapshot is stored", async () => {
   const calls: string[] = [];

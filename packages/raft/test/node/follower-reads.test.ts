@@ -1,7 +1,7 @@
 import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import type { Commit } from "../../src/index.js";
-import { catchError, FakePeer, Group, set } from "./group.js";
+import type { Commit } from "../../src/index.ts";
+import { catchError, FakePeer, Group, set } from "./group.ts";
 
 describe("a read that waits for a follower's state machine", () => {
   it("also waits for a restore that follows the current batch", async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Group } from "./group.js";
+import { Group } from "./group.ts";
 
 it("passes its group id in every message and storage call", async () => {
   const groups = new Map<string, Set<unknown>>();

@@ -6,9 +6,9 @@ import {
   createMemoryNetwork,
   createMemorySnapshotStorage,
   type MemoryNetwork,
-} from "../../src/conformance/index.js";
-import type { MemoryLogStorage } from "../../src/conformance/memory/memory-log-storage.js";
-import type { MemorySnapshotStorage } from "../../src/conformance/memory/memory-snapshot-storage.js";
+} from "../../src/conformance/index.ts";
+import type { MemoryLogStorage } from "../../src/conformance/memory/memory-log-storage.ts";
+import type { MemorySnapshotStorage } from "../../src/conformance/memory/memory-snapshot-storage.ts";
 import {
   type Configuration,
   emptyConfiguration,
@@ -18,14 +18,14 @@ import {
   type RaftNode,
   type RaftNodeEvent,
   type RaftNodeIdentity,
-} from "../../src/index.js";
-import type { ResolvedDependencies } from "../../src/node/node-dependencies.js";
-import type { RaftNodeConfig } from "../../src/node/node-options.js";
+} from "../../src/index.ts";
+import type { ResolvedDependencies } from "../../src/node/node-dependencies.ts";
+import type { RaftNodeConfig } from "../../src/node/node-options.ts";
 import {
   createMemoryKeyValue,
   encodeKeyValueCommand,
   type MemoryKeyValue,
-} from "./memory-key-value.js";
+} from "./memory-key-value.ts";
 
 type Dependencies = ResolvedDependencies<string | null>;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Group, set } from "./group.js";
+import { Group, set } from "./group.ts";
 
 describe("isCurrent", () => {
   it("is false on every node of several voters", async () => {

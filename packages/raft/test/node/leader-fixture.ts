@@ -12,7 +12,7 @@ import {
   type SnapshotStorage,
   type StateMachine,
   type StoredLog,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 /** In-memory storage. Appends wait while `held` is not null. */
 class Storage implements LogStorage {

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { PeerNetwork } from "../../src/index.js";
-import type { RaftNodeConfig } from "../../src/node/node-options.js";
-import { catchError, Group, type OverrideDependencies, set } from "./group.js";
+import type { PeerNetwork } from "../../src/index.ts";
+import type { RaftNodeConfig } from "../../src/node/node-options.ts";
+import { catchError, Group, type OverrideDependencies, set } from "./group.ts";
 
 /** A process whose timers, turns and incoming messages wait while it is blocked. */
 class BlockableProcess {

@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, it } from "vitest";
-import { catchError, Group, set } from "./group.js";
+import { catchError, Group, set } from "./group.ts";
 
 const quiet = { electionTicks: 1_000 };
 

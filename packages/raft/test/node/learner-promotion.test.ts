@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { catchError, Group, type OverrideDependencies, set } from "./group.js";
+import { catchError, Group, type OverrideDependencies, set } from "./group.ts";
 
 /** Delays each apply batch by `milliseconds`. */
 const slow =

@@ -1,6 +1,6 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { catchError, drain, Group, type Member } from "./group.js";
+import { catchError, drain, Group, type Member } from "./group.ts";
 
 /**
  * Simulates a process pause that starts right after the next timer callback. Callbacks that become

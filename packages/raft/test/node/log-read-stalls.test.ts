@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Group } from "./group.js";
+import { Group } from "./group.ts";
 
 it("retries a log read for a follower when the first read hangs", async () => {
   const group = await Group.open({ writeMs: 1, options: { maxCacheBytes: 1 } });

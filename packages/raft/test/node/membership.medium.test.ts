@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Entry } from "../../src/index.js";
-import { catchError, Group, type Member, set } from "./group.js";
+import type { Entry } from "../../src/index.ts";
+import { catchError, Group, type Member, set } from "./group.ts";
 
 describe("a new member", () => {
   it("starts empty and learns the initial members and the state from the log", async () => {

@@ -1,6 +1,6 @@
-import type { SnapshotSource } from "../../src/index.js";
-import type { StateMachine } from "../../src/interfaces.js";
-import type { Entry } from "../../src/types.js";
+import type { SnapshotSource } from "../../src/index.ts";
+import type { StateMachine } from "../../src/interfaces.ts";
+import type { Entry } from "../../src/types.ts";
 
 /** A command for {@link createMemoryKeyValue}. A null `value` removes the key. */
 export interface KeyValueCommand {

@@ -10,9 +10,9 @@ import {
   stateSizes,
 } from "@octopii/test-helpers/snapshot-values";
 import { describe, expect, it } from "vitest";
-import type { Entry, Message, StateMachine } from "../../src/index.js";
-import { restoreMachine } from "../../src/internal/index.js";
-import { catchError, Group, set } from "./group.js";
+import type { Entry, Message, StateMachine } from "../../src/index.ts";
+import { restoreMachine } from "../../src/internal/index.ts";
+import { catchError, Group, set } from "./group.ts";
 
 type Machine = StateMachine<string | null>;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Message } from "../../src/index.js";
-import { catchError, FakePeer, Group, set } from "./group.js";
+import type { Message } from "../../src/index.ts";
+import { catchError, FakePeer, Group, set } from "./group.ts";
 
 async function* nothing(): AsyncGenerator<Uint8Array, void, void> {
   yield new Uint8Array(0);

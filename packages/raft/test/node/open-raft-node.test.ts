@@ -2,8 +2,8 @@ import { describe, expect, it } from "vitest";
 import {
   createMemoryLogStorage,
   createMemorySnapshotStorage,
-} from "../../src/conformance/index.js";
-import type { Entry, HardState, SnapshotMetadata } from "../../src/index.js";
+} from "../../src/conformance/index.ts";
+import type { Entry, HardState, SnapshotMetadata } from "../../src/index.ts";
 import {
   catchError,
   Group,
@@ -11,7 +11,7 @@ import {
   type OverrideDependencies,
   set,
   withVoters,
-} from "./group.js";
+} from "./group.ts";
 
 const snapshotAt = (index: number, term = 1): SnapshotMetadata => ({
   index,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { catchError, Group, set } from "./group.js";
+import { catchError, Group, set } from "./group.ts";
 
 describe("appends while storage is busy", () => {
   it("keeps up with five turns per fsync", async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Group, type Member, set } from "./group.js";
+import { Group, type Member, set } from "./group.ts";
 
 /** Opens a group whose leader has capacity for 30 uncommitted commands. */
 const open = (): Promise<Group> =>

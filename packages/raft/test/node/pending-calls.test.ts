@@ -1,7 +1,7 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, it } from "vitest";
-import type { WaitOptions } from "../../src/node/calls/waiter.js";
-import { catchError, Group, type Member, set } from "./group.js";
+import type { WaitOptions } from "../../src/node/calls/waiter.ts";
+import { catchError, Group, type Member, set } from "./group.ts";
 
 /** A call that waits, and its expected outcome when it is ended early. */
 interface Call {

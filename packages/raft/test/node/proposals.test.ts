@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import type { Entry } from "../../src/index.js";
-import { proposalRejected } from "../../src/node/call-errors.js";
-import { Proposals } from "../../src/node/calls/proposals.js";
-import { Waiter } from "../../src/node/calls/waiter.js";
-import { catchError, Group, set } from "./group.js";
+import type { Entry } from "../../src/index.ts";
+import { proposalRejected } from "../../src/node/call-errors.ts";
+import { Proposals } from "../../src/node/calls/proposals.ts";
+import { Waiter } from "../../src/node/calls/waiter.ts";
+import { catchError, Group, set } from "./group.ts";
 
 describe("a proposal on a follower", () => {
   it("fails with NOT_LEADER and the leader's id, and is never applied", async () => {

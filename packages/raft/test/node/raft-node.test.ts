@@ -13,7 +13,7 @@ import {
   type RaftNodeOptions,
   type StateMachine,
   type StoredLog,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 /** In-memory storage whose writes the test can delay or fail. */
 class TestStorage implements LogStorage {

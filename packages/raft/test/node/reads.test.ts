@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { InstallSnapshot } from "../../src/index.js";
-import { catchError, FakePeer, Group, set, withVoters } from "./group.js";
+import type { InstallSnapshot } from "../../src/index.ts";
+import { catchError, FakePeer, Group, set, withVoters } from "./group.ts";
 
 describe("readIndex (thesis §6.4)", () => {
   it("waits on any node until all entries committed before the call are applied", async () => {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { encodeConfigurationChange } from "../../src/configuration/index.js";
+import { encodeConfigurationChange } from "../../src/configuration/index.ts";
 import {
   createMemoryLogStorage,
   createMemorySnapshotStorage,
-} from "../../src/conformance/index.js";
-import type { MemorySnapshotStorage } from "../../src/conformance/memory/memory-snapshot-storage.js";
+} from "../../src/conformance/index.ts";
+import type { MemorySnapshotStorage } from "../../src/conformance/memory/memory-snapshot-storage.ts";
 import {
   type Entry,
   emptyConfiguration,
@@ -12,8 +12,8 @@ import {
   inspectGroup,
   recoverGroup,
   type SnapshotMetadata,
-} from "../../src/index.js";
-import { Group, set, withVoters } from "./group.js";
+} from "../../src/index.ts";
+import { Group, set, withVoters } from "./group.ts";
 
 const command = (index: number, term: number): Entry => ({
   index,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { RaftNodeConfig } from "../../src/node/node-options.js";
-import { catchError, Group } from "./group.js";
+import type { RaftNodeConfig } from "../../src/node/node-options.ts";
+import { catchError, Group } from "./group.ts";
 
 interface Scenario extends Partial<RaftNodeConfig> {
   readonly isCorrupt?: boolean;

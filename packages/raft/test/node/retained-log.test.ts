@@ -1,6 +1,6 @@
 import { createManualTime } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { RetainedLog } from "../../src/node/snapshots/retained-log.js";
+import { RetainedLog } from "../../src/node/snapshots/retained-log.ts";
 
 /**
  * Creates a log of one-byte entries with snapshots at 100 and 200. Follower 2 is receiving the

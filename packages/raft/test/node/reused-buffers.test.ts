@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { catchError, Group, set } from "./group.js";
+import { catchError, Group, set } from "./group.ts";
 
 it.each(["resolved", "timed out"])("replicates a command reused after its call %s", async (end) => {
   const group = await Group.open({ options: { checkQuorum: false } });

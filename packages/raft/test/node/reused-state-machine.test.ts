@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.js";
-import { openRaftNode } from "../../src/index.js";
-import { withVoters } from "./group.js";
-import { createMemoryKeyValue } from "./memory-key-value.js";
+import { createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.ts";
+import { openRaftNode } from "../../src/index.ts";
+import { withVoters } from "./group.ts";
+import { createMemoryKeyValue } from "./memory-key-value.ts";
 
 it("accepts a state machine again after a failed open, but not after a node has run", async () => {
   const stateMachine = createMemoryKeyValue();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Message, PeerReceiver } from "../../src/index.js";
-import { Group, type OverrideDependencies, set } from "./group.js";
+import type { Message, PeerReceiver } from "../../src/index.ts";
+import { Group, type OverrideDependencies, set } from "./group.ts";
 
 const bytesPerMs = 1_250;
 const maxQueuedBytes = 400_000;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Group, set } from "./group.js";
+import { Group, set } from "./group.ts";
 
 describe("writes slower than the election timeout of 100 to 200 ms", () => {
   it.each([100, 150, 250, 450])(

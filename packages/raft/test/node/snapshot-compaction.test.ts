@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { catchError, Group } from "./group.js";
+import { catchError, Group } from "./group.ts";
 
 it.each([
   [{}, 0],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { RaftNodeOptions, SnapshotStorage, SnapshotView } from "../../src/index.js";
-import { catchError, createRecordingLogger, Group, type Member, set } from "./group.js";
-import { createMemoryKeyValue } from "./memory-key-value.js";
+import type { RaftNodeOptions, SnapshotStorage, SnapshotView } from "../../src/index.ts";
+import { catchError, createRecordingLogger, Group, type Member, set } from "./group.ts";
+import { createMemoryKeyValue } from "./memory-key-value.ts";
 
 /** Opens a single voter with 20 keys. Automatic snapshots are off unless `options` enables them. */
 async function openSingleVoter(

@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { Group } from "./group.js";
+import { Group } from "./group.ts";
 
 it("abandons a replay when the leader's snapshot replaces the log", async () => {
   let readsMayEnd: Promise<void> | null = null;

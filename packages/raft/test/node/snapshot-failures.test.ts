@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { RaftNodeOptions, SnapshotStorage, SnapshotView } from "../../src/index.js";
-import { catchError, drain, Group, type Member, set } from "./group.js";
+import type { RaftNodeOptions, SnapshotStorage, SnapshotView } from "../../src/index.ts";
+import { catchError, drain, Group, type Member, set } from "./group.ts";
 
 /** Opens a single voter with 20 keys. Automatic snapshots are off unless `options` enables them. */
 async function openSingleVoter(

@@ -4,9 +4,9 @@ import {
   createMemoryLogStorage,
   createMemoryNetwork,
   createMemorySnapshotStorage,
-} from "../../src/conformance/index.js";
-import { type Entry, openRaftNode, type RaftNode, type StateMachine } from "../../src/index.js";
-import { drain, withVoters } from "./group.js";
+} from "../../src/conformance/index.ts";
+import { type Entry, openRaftNode, type RaftNode, type StateMachine } from "../../src/index.ts";
+import { drain, withVoters } from "./group.ts";
 
 /** Creates a state machine that counts commands. Its `snapshot` is a plain async generator. */
 function counter(): StateMachine<number> & { count: number } {

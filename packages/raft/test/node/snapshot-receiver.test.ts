@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { InstallSnapshot, PeerNetwork } from "../../src/index.js";
+import type { InstallSnapshot, PeerNetwork } from "../../src/index.ts";
 import {
   catchError,
   drain,
@@ -9,7 +9,7 @@ import {
   type Member,
   set,
   withVoters,
-} from "./group.js";
+} from "./group.ts";
 
 describe("a node that receives a snapshot", () => {
   const offer: InstallSnapshot = {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { PeerNetwork } from "../../src/index.js";
+import type { PeerNetwork } from "../../src/index.ts";
 import {
   catchError,
   createRecordingLogger,
@@ -7,7 +7,7 @@ import {
   type GroupOptions,
   type Member,
   set,
-} from "./group.js";
+} from "./group.ts";
 
 const withSendSnapshot = (
   network: PeerNetwork,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { SnapshotStorage } from "../../src/index.js";
-import { catchError, Group } from "./group.js";
+import type { SnapshotStorage } from "../../src/index.ts";
+import { catchError, Group } from "./group.ts";
 
 const never = (): Promise<never> => new Promise(() => undefined);
 

@@ -1,7 +1,7 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import type { PeerNetwork, SnapshotStorage } from "../../src/index.js";
-import type { RaftNodeConfig } from "../../src/node/node-options.js";
+import type { PeerNetwork, SnapshotStorage } from "../../src/index.ts";
+import type { RaftNodeConfig } from "../../src/node/node-options.ts";
 import {
   catchError,
   createRecordingLogger,
@@ -9,7 +9,7 @@ import {
   type GroupOptions,
   type Member,
   set,
-} from "./group.js";
+} from "./group.ts";
 
 const after = (scheduler: Scheduler, milliseconds: number): Promise<void> =>
   new Promise((resolve) => void scheduler.setTimer(milliseconds, resolve));

@@ -1,8 +1,8 @@
 import { createRandom } from "@octopii/testing";
 import { describe, expect, it, vi } from "vitest";
-import { PendingWrites } from "../../src/core/pending-writes.js";
-import { isRaftError } from "../../src/index.js";
-import { catchError, createRecordingLogger, Group, set } from "./group.js";
+import { PendingWrites } from "../../src/core/pending-writes.ts";
+import { isRaftError } from "../../src/index.ts";
+import { catchError, createRecordingLogger, Group, set } from "./group.ts";
 
 const never = (): Promise<never> => new Promise(() => undefined);
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Group } from "./group.js";
+import { Group } from "./group.ts";
 
 // Callers compare the applied indexes of several nodes to find the newest member list.
 it("reports the configuration as of the applied index, before the core's next step", async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { StateMachine } from "../../src/index.js";
+import type { StateMachine } from "../../src/index.ts";
 import {
   catchError,
   createRecordingLogger,
@@ -8,7 +8,7 @@ import {
   Group,
   type Member,
   set,
-} from "./group.js";
+} from "./group.ts";
 
 const bug = new Error("bug");
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { createRecordingLogger, Group, withVoters } from "./group.js";
+import { createRecordingLogger, Group, withVoters } from "./group.ts";
 
 /** Three voters with storage IDs. Each start of a node uses a new one. */
 async function open(mayReplace: () => boolean) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { SnapshotMetadata, SnapshotStorage } from "../../src/index.js";
-import { Group } from "./group.js";
+import type { SnapshotMetadata, SnapshotStorage } from "../../src/index.ts";
+import { Group } from "./group.ts";
 
 const chunksInAll = 2_000;
 const chunkBytes = 16 * 1024;

@@ -1,6 +1,6 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { throttle } from "../../src/node/snapshots/snapshot-context.js";
+import { throttle } from "../../src/node/snapshots/snapshot-context.ts";
 
 async function* once(chunk: Uint8Array): AsyncGenerator<Uint8Array, void, void> {
   yield chunk;

@@ -1,6 +1,6 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { catchError, Group, set } from "./group.js";
+import { catchError, Group, set } from "./group.ts";
 
 describe("transferLeadership (thesis §3.10)", () => {
   it("is not ended by the role event from whose listener it is called", async () => {

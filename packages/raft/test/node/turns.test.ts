@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { LogStorage, Message } from "../../src/index.js";
-import { Group, type OverrideDependencies, set } from "./group.js";
+import type { LogStorage, Message } from "../../src/index.ts";
+import { Group, type OverrideDependencies, set } from "./group.ts";
 
 type Append = Extract<Message, { type: "AppendEntries" }>;
 

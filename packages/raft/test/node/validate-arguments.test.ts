@@ -1,10 +1,10 @@
 import { hideRaftLimits } from "@octopii/common";
 import { describe, expect, it } from "vitest";
-import { createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.js";
-import { openRaftNode, type RaftNodeDependencies, type RaftNodeIdentity } from "../../src/index.js";
-import { resolveRaftNodeOptions } from "../../src/node/node-options.js";
-import { catchError, Group, set, withVoters } from "./group.js";
-import { createMemoryKeyValue } from "./memory-key-value.js";
+import { createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.ts";
+import { openRaftNode, type RaftNodeDependencies, type RaftNodeIdentity } from "../../src/index.ts";
+import { resolveRaftNodeOptions } from "../../src/node/node-options.ts";
+import { catchError, Group, set, withVoters } from "./group.ts";
+import { createMemoryKeyValue } from "./memory-key-value.ts";
 
 describe("argument validation", () => {
   it("rejects a command that is not a Uint8Array and appends nothing", async () => {

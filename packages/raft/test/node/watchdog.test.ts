@@ -1,7 +1,7 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { Watchdog } from "../../src/node/snapshots/snapshot-context.js";
-import { catchError, drain } from "./group.js";
+import { Watchdog } from "../../src/node/snapshots/snapshot-context.ts";
+import { catchError, drain } from "./group.ts";
 
 interface Source extends AsyncIterable<Uint8Array> {
   /** Completes the pending `next()` with a chunk, an error, or null for the end. */

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { createMemoryLogStorage } from "../../src/conformance/index.js";
-import type { LogWrite } from "../../src/core/index.js";
-import type { Entry, HardState, LogStorage, SnapshotMetadata } from "../../src/index.js";
-import { WriteQueue } from "../../src/node/write-queue.js";
-import { drain, withVoters } from "./group.js";
+import { createMemoryLogStorage } from "../../src/conformance/index.ts";
+import type { LogWrite } from "../../src/core/index.ts";
+import type { Entry, HardState, LogStorage, SnapshotMetadata } from "../../src/index.ts";
+import { WriteQueue } from "../../src/node/write-queue.ts";
+import { drain, withVoters } from "./group.ts";
 
 const entry = (index: number): Entry => ({
   index,

@@ -6,13 +6,13 @@ import {
   type RaftMetrics,
   type RaftStatus,
   type TraceEvent,
-} from "../../src/index.js";
-import { Group } from "../node/group.js";
-import { SimulatedCluster } from "../property/cluster.js";
-import { createSchedule } from "../property/explore.js";
-import { everythingProfile } from "../property/profiles.js";
-import { act } from "../property/schedule.js";
-import { RecordedMetrics } from "./recorded-metrics.js";
+} from "../../src/index.ts";
+import { Group } from "../node/group.ts";
+import { SimulatedCluster } from "../property/cluster.ts";
+import { createSchedule } from "../property/explore.ts";
+import { everythingProfile } from "../property/profiles.ts";
+import { act } from "../property/schedule.ts";
+import { RecordedMetrics } from "./recorded-metrics.ts";
 
 const configuration = {
   voters: [1, 2, 3],

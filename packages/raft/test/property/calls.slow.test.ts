@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { effort } from "./explore.js";
-import { type Outcomes, RandomCalls } from "./random-calls.js";
+import { effort } from "./explore.ts";
+import { type Outcomes, RandomCalls } from "./random-calls.ts";
 
 const seeds = 20 * effort;
 

@@ -6,14 +6,14 @@ import {
   listMembers,
   type Message,
   type TraceEvent,
-} from "../../src/index.js";
-import type { RaftCoreConfig } from "../../src/options.js";
-import { jointVoteResult } from "../../src/quorum.js";
-import type { StoredSnapshot } from "./disk.js";
-import { Oracle, type OracleLike } from "./oracle.js";
-import { type ReplicaHost, SimulatedReplica } from "./replica.js";
-import { SeededRandom } from "./seeded-random.js";
-import { Violation } from "./violation.js";
+} from "../../src/index.ts";
+import type { RaftCoreConfig } from "../../src/options.ts";
+import { jointVoteResult } from "../../src/quorum.ts";
+import type { StoredSnapshot } from "./disk.ts";
+import { Oracle, type OracleLike } from "./oracle.ts";
+import { type ReplicaHost, SimulatedReplica } from "./replica.ts";
+import { SeededRandom } from "./seeded-random.ts";
+import { Violation } from "./violation.ts";
 
 /** The parameters of a cluster, derived from a seed. */
 export interface ClusterSetup {

@@ -1,6 +1,6 @@
-import type { LogWrite } from "../../src/core/index.js";
-import type { HardState, SnapshotMetadata } from "../../src/index.js";
-import { LogImage } from "./log-image.js";
+import type { LogWrite } from "../../src/core/index.ts";
+import type { HardState, SnapshotMetadata } from "../../src/index.ts";
+import { LogImage } from "./log-image.ts";
 
 /** A snapshot whose data is the hash of the state machine's history. */
 export interface StoredSnapshot {

@@ -1,5 +1,5 @@
-import type { RaftCoreConfig } from "../../src/options.js";
-import type { SimulatedCluster } from "./cluster.js";
+import type { RaftCoreConfig } from "../../src/options.ts";
+import type { SimulatedCluster } from "./cluster.ts";
 import {
   type Action,
   drawActions,
@@ -8,8 +8,8 @@ import {
   runSchedule,
   type Schedule,
   type Weights,
-} from "./schedule.js";
-import { SeededRandom } from "./seeded-random.js";
+} from "./schedule.ts";
+import { SeededRandom } from "./seeded-random.ts";
 
 /** The parameters of a family of random schedules. */
 export interface Profile {

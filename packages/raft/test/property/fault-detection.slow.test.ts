@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { createSchedule, shrink } from "./explore.js";
-import { logProfile, membershipProfile, readProfile } from "./profiles.js";
-import { runSchedule, type Schedule } from "./schedule.js";
+import { createSchedule, shrink } from "./explore.ts";
+import { logProfile, membershipProfile, readProfile } from "./profiles.ts";
+import { runSchedule, type Schedule } from "./schedule.ts";
 
 /** Returns the first schedule that fails with a deliberately broken setup. */
 function findFailingSchedule(

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { encodeConfigurationChange, leaveJointChange } from "../../src/configuration/index.js";
-import { RaftCore, type RaftOutput } from "../../src/core/index.js";
-import type { Entry, Message } from "../../src/index.js";
-import { SeededRandom } from "./seeded-random.js";
+import { encodeConfigurationChange, leaveJointChange } from "../../src/configuration/index.ts";
+import { RaftCore, type RaftOutput } from "../../src/core/index.ts";
+import type { Entry, Message } from "../../src/index.ts";
+import { SeededRandom } from "./seeded-random.ts";
 
 const joint = {
   voters: [2, 4],

@@ -1,5 +1,5 @@
-import type { Entry, SnapshotMetadata, TermRun } from "../../src/index.js";
-import { checkInvariant } from "./violation.js";
+import type { Entry, SnapshotMetadata, TermRun } from "../../src/index.ts";
+import { checkInvariant } from "./violation.ts";
 
 /** The contents of a log. Entries up to `compactedIndex` are covered by a snapshot. */
 export class LogImage {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { effort, explore } from "./explore.js";
-import { logProfile } from "./profiles.js";
+import { effort, explore } from "./explore.ts";
+import { logProfile } from "./profiles.ts";
 
 describe("random schedules of elections and appends (Raft figure 3)", () => {
   it("preserve the safety properties and recover afterwards", {

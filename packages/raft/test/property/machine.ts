@@ -1,9 +1,9 @@
-import type { ApplyRange } from "../../src/core/input-output.js";
-import type { SnapshotMetadata } from "../../src/index.js";
-import type { Inbox } from "../../src/node/inbox.js";
-import type { Disk, StoredSnapshot } from "./disk.js";
-import { chain, hashEntry, type OracleLike } from "./oracle.js";
-import { checkInvariant } from "./violation.js";
+import type { ApplyRange } from "../../src/core/input-output.ts";
+import type { SnapshotMetadata } from "../../src/index.ts";
+import type { Inbox } from "../../src/node/inbox.ts";
+import type { Disk, StoredSnapshot } from "./disk.ts";
+import { chain, hashEntry, type OracleLike } from "./oracle.ts";
+import { checkInvariant } from "./violation.ts";
 
 type Task =
   | { readonly kind: "apply"; readonly range: ApplyRange }

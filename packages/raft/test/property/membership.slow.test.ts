@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { effort, explore } from "./explore.js";
-import { membershipProfile } from "./profiles.js";
+import { effort, explore } from "./explore.ts";
+import { membershipProfile } from "./profiles.ts";
 
 describe("random schedules with membership changes (Raft §6, thesis chapter 4)", () => {
   it("keep one history of committed configurations with overlapping quorums", {

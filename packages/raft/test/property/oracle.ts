@@ -1,4 +1,4 @@
-import { isJoint } from "../../src/configuration/configuration.js";
+import { isJoint } from "../../src/configuration/configuration.ts";
 import {
   type Configuration,
   type Entry,
@@ -6,11 +6,11 @@ import {
   type Message,
   type RaftStatus,
   type SnapshotMetadata,
-} from "../../src/index.js";
-import { jointVoteResult } from "../../src/quorum.js";
-import type { Disk } from "./disk.js";
-import type { LogImage } from "./log-image.js";
-import { checkInvariant } from "./violation.js";
+} from "../../src/index.ts";
+import { jointVoteResult } from "../../src/quorum.ts";
+import type { Disk } from "./disk.ts";
+import type { LogImage } from "./log-image.ts";
+import { checkInvariant } from "./violation.ts";
 
 /** Hashes the term, kind and data of an entry. */
 export function hashEntry({ term, kind, data }: Entry): number {

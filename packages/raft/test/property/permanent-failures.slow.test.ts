@@ -1,11 +1,11 @@
 import type { NodeId } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import type { Configuration, Entry } from "../../src/index.js";
-import { jointVoteResult } from "../../src/quorum.js";
-import { SimulatedCluster } from "./cluster.js";
-import { createSchedule, effort } from "./explore.js";
-import { membershipProfile } from "./profiles.js";
-import { act } from "./schedule.js";
+import type { Configuration, Entry } from "../../src/index.ts";
+import { jointVoteResult } from "../../src/quorum.ts";
+import { SimulatedCluster } from "./cluster.ts";
+import { createSchedule, effort } from "./explore.ts";
+import { membershipProfile } from "./profiles.ts";
+import { act } from "./schedule.ts";
 
 interface ConfirmedChange {
   readonly index: number;

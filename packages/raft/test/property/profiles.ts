@@ -1,5 +1,5 @@
-import type { Profile } from "./explore.js";
-import { baseWeights } from "./schedule.js";
+import type { Profile } from "./explore.ts";
+import { baseWeights } from "./schedule.ts";
 
 /** Elections and replication only, with message limits low enough to be reached. */
 export const logProfile: Profile = {

@@ -1,7 +1,7 @@
-import { isRaftError, type StateMachine } from "../../src/index.js";
-import type { ResolvedDependencies } from "../../src/node/node-dependencies.js";
-import { Group, type Member, set } from "../node/group.js";
-import { SeededRandom } from "./seeded-random.js";
+import { isRaftError, type StateMachine } from "../../src/index.ts";
+import type { ResolvedDependencies } from "../../src/node/node-dependencies.ts";
+import { Group, type Member, set } from "../node/group.ts";
+import { SeededRandom } from "./seeded-random.ts";
 
 const allIds = [1, 2, 3, 4, 5];
 const requestTimeoutMs = 1_000;

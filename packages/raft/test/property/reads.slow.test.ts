@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { effort, explore } from "./explore.js";
-import { everythingProfile, readProfile } from "./profiles.js";
+import { effort, explore } from "./explore.ts";
+import { everythingProfile, readProfile } from "./profiles.ts";
 
 describe("random schedules with reads (thesis §6.4)", () => {
   it("never serve a stale lease or quorum read while clocks drift within the bound", {

@@ -1,21 +1,21 @@
 import type { NodeId } from "@octopii/interfaces";
-import { RaftCore, type RaftOutput } from "../../src/core/index.js";
-import type { FetchRequest, ReadRequest } from "../../src/core/input-output.js";
+import { RaftCore, type RaftOutput } from "../../src/core/index.ts";
+import type { FetchRequest, ReadRequest } from "../../src/core/input-output.ts";
 import {
   type Configuration,
   emptyConfiguration,
   type Message,
   type RaftStatus,
   type TraceEvent,
-} from "../../src/index.js";
-import { Inbox } from "../../src/node/inbox.js";
-import type { RaftCoreConfig } from "../../src/options.js";
-import { enableProgressChecks } from "../core/check-progress.js";
-import { Disk, type StoredSnapshot } from "./disk.js";
-import { SimulatedMachine } from "./machine.js";
-import type { OracleLike } from "./oracle.js";
-import type { SeededRandom } from "./seeded-random.js";
-import { checkInvariant, Violation } from "./violation.js";
+} from "../../src/index.ts";
+import { Inbox } from "../../src/node/inbox.ts";
+import type { RaftCoreConfig } from "../../src/options.ts";
+import { enableProgressChecks } from "../core/check-progress.ts";
+import { Disk, type StoredSnapshot } from "./disk.ts";
+import { SimulatedMachine } from "./machine.ts";
+import type { OracleLike } from "./oracle.ts";
+import type { SeededRandom } from "./seeded-random.ts";
+import { checkInvariant, Violation } from "./violation.ts";
 
 enableProgressChecks();
 

@@ -1,11 +1,11 @@
-import type { Transition } from "../../src/configuration/change.js";
-import type { MemberChange } from "../../src/configuration/index.js";
-import type { ConfigurationChange } from "../../src/index.js";
-import type { RaftCoreConfig } from "../../src/options.js";
-import { type ClusterSetup, SimulatedCluster } from "./cluster.js";
-import type { SimulatedReplica } from "./replica.js";
-import type { SeededRandom } from "./seeded-random.js";
-import { Violation } from "./violation.js";
+import type { Transition } from "../../src/configuration/change.ts";
+import type { MemberChange } from "../../src/configuration/index.ts";
+import type { ConfigurationChange } from "../../src/index.ts";
+import type { RaftCoreConfig } from "../../src/options.ts";
+import { type ClusterSetup, SimulatedCluster } from "./cluster.ts";
+import type { SimulatedReplica } from "./replica.ts";
+import type { SeededRandom } from "./seeded-random.ts";
+import { Violation } from "./violation.ts";
 
 /**
  * One step of a schedule. The random numbers `a` and `b` are interpreted against the current state,

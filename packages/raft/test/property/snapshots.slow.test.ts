@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { effort, explore } from "./explore.js";
-import { snapshotProfile } from "./profiles.js";
+import { effort, explore } from "./explore.ts";
+import { snapshotProfile } from "./profiles.ts";
 
 describe("random schedules with snapshots and compaction every few entries (Raft §7)", () => {
   it("lose no committed entry, apply each entry once and bring all nodes up to date", {

@@ -5,9 +5,9 @@ import {
   majorityCommittedIndex,
   majorityVoteResult,
   unboundedIndex,
-} from "../../src/quorum.js";
-import { SeededRandom } from "../property/seeded-random.js";
-import { slowCommittedIndex, slowVoteResult } from "./reference-quorum.js";
+} from "../../src/quorum.ts";
+import { SeededRandom } from "../property/seeded-random.ts";
+import { slowCommittedIndex, slowVoteResult } from "./reference-quorum.ts";
 
 /** Picks up to `maxLength` of the ids 1 to 12, in ascending order. */
 function someIds(random: SeededRandom, maxLength: number): number[] {

@@ -4,7 +4,7 @@ import {
   type GetVote,
   unboundedIndex,
   type VoteResult,
-} from "../../src/quorum.js";
+} from "../../src/quorum.ts";
 
 /** The definition of a quorum: `hasIt` holds for more than half of each non-empty list. */
 function isQuorum(halves: readonly (readonly NodeId[])[], hasIt: (id: NodeId) => boolean): boolean {

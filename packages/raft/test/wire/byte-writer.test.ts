@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ByteWriter } from "../../src/wire/byte-writer.js";
+import { ByteWriter } from "../../src/wire/byte-writer.ts";
 
 test("keeps a frame intact while others are written, with copied or referenced parts", () => {
   let filling = 0;

@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import type { Configuration, Entry, EntryKind, Message } from "../../src/index.js";
+import type { Configuration, Entry, EntryKind, Message } from "../../src/index.ts";
 
 /** 2 ** 52 is the largest valid term or index. */
 const count = fc.nat({ max: 2 ** 52 });

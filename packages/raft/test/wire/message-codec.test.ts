@@ -1,13 +1,13 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { isWellFormed } from "../../src/core/well-formed.js";
+import { isWellFormed } from "../../src/core/well-formed.ts";
 import {
   decodeMessages,
   encodeConfiguration,
   encodeMessages,
   type Message,
-} from "../../src/index.js";
-import { join, message } from "./generators.js";
+} from "../../src/index.ts";
+import { join, message } from "./generators.ts";
 
 describe("message codec", () => {
   it("round-trips every message type", async () => {

@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 
-export type { RpcStats } from "../stats.js";
-export { createChannel } from "./channel.js";
-export type { ChannelPolicy, FailedAttempt, Failure } from "./policy.js";
-export type { Channel, ChannelCallOptions } from "./types.js";
+export type { RpcStats } from "../stats.ts";
+export { createChannel } from "./channel.ts";
+export type { ChannelPolicy, FailedAttempt, Failure } from "./policy.ts";
+export type { Channel, ChannelCallOptions } from "./types.ts";

@@ -1,6 +1,6 @@
 import { getErrorMessage, getIdentityRejection } from "@octopii/common";
 import type { IdentityRejection } from "@octopii/interfaces";
-import { RpcError } from "../errors.js";
+import { RpcError } from "../errors.ts";
 
 /** A server that could not be reached. `failure` is `undefined` if it did not respond in time. */
 interface UnreachableServer {

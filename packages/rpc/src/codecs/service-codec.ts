@@ -1,7 +1,7 @@
 import { encodeWithin, markAllocating } from "@octopii/common";
-import type { RpcConfig, RpcOptions } from "../options.js";
-import { cborCodec, findCborOptions } from "./cbor-codec.js";
-import type { Codec } from "./codec.js";
+import type { RpcConfig, RpcOptions } from "../options.ts";
+import { cborCodec, findCborOptions } from "./cbor-codec.ts";
+import type { Codec } from "./codec.ts";
 
 /** The limits that apply to the decoded form of a message. */
 export type CodecLimits = Pick<RpcOptions, "maxItems" | "maxDepth">;

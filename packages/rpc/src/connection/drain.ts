@@ -1,5 +1,5 @@
 import type { DeadlineEntry } from "@octopii/common";
-import type { Endpoint } from "./endpoint.js";
+import type { Endpoint } from "./endpoint.ts";
 
 /**
  * Implements a graceful close: waits until the work is done or a deadline expires, then calls

@@ -1,6 +1,6 @@
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
-import type { RpcConfig } from "../options.js";
-import type { RpcCounters } from "../stats.js";
+import type { RpcConfig } from "../options.ts";
+import type { RpcCounters } from "../stats.ts";
 
 /** The state shared by all clients and server streams of one `createRpc()` call. */
 export interface Endpoint {

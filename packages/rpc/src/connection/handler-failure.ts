@@ -1,5 +1,5 @@
 import { objectOrEmpty } from "@octopii/common";
-import { RpcError } from "../errors.js";
+import { RpcError } from "../errors.ts";
 
 /**
  * A response that its schema refuses, or whose schema returns a value that cannot be sent. The

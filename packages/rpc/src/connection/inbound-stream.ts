@@ -1,16 +1,16 @@
 import { openMessages } from "@octopii/common";
-import { isSizeError } from "../codecs/size-error.js";
-import { isRpcError, RpcError } from "../errors.js";
-import { headerBytes, noBytes } from "../frames/frame-format.js";
-import type { StreamRoute } from "../router.js";
-import { Duplex } from "../streaming/duplex.js";
-import { largeMessageBytes } from "../streaming/message-sender.js";
-import type { PullQueue } from "../streaming/pull-queue.js";
-import type { FrameStream } from "./frame-stream.js";
-import { InvalidResponseError } from "./handler-failure.js";
-import type { InboundCall } from "./inbound-call.js";
-import { createMemoryRejection } from "./rejection.js";
-import type { StreamMemory } from "./stream-memory.js";
+import { isSizeError } from "../codecs/size-error.ts";
+import { isRpcError, RpcError } from "../errors.ts";
+import { headerBytes, noBytes } from "../frames/frame-format.ts";
+import type { StreamRoute } from "../router.ts";
+import { Duplex } from "../streaming/duplex.ts";
+import { largeMessageBytes } from "../streaming/message-sender.ts";
+import type { PullQueue } from "../streaming/pull-queue.ts";
+import type { FrameStream } from "./frame-stream.ts";
+import { InvalidResponseError } from "./handler-failure.ts";
+import type { InboundCall } from "./inbound-call.ts";
+import { createMemoryRejection } from "./rejection.ts";
+import type { StreamMemory } from "./stream-memory.ts";
 
 /** Up to this many calls keep too little unreturned credit to matter to an `UploadBudget`. */
 const maxUncrowdedCalls = 8;

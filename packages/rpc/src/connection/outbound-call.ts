@@ -1,6 +1,6 @@
-import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
-import { frameTypes, noBytes } from "../frames/frame-format.js";
-import type { Duplex } from "../streaming/duplex.js";
+import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.ts";
+import { frameTypes, noBytes } from "../frames/frame-format.ts";
+import type { Duplex } from "../streaming/duplex.ts";
 
 /** Callbacks of an {@link OutboundCall}. */
 export interface OutboundCallOwner {

@@ -1,12 +1,12 @@
 import { describeCause, type Messages, toAbortError } from "@octopii/common";
-import { isRpcError, RpcError } from "../errors.js";
-import { createFrame } from "../frames/frame-encoder.js";
-import { frameTypes, headerBytes } from "../frames/frame-format.js";
-import type { StreamMethod } from "../method.js";
-import type { RpcStatus } from "../status.js";
-import { Duplex } from "../streaming/duplex.js";
-import type { ClientStream } from "./client-stream.js";
-import type { OutboundCall } from "./outbound-call.js";
+import { isRpcError, RpcError } from "../errors.ts";
+import { createFrame } from "../frames/frame-encoder.ts";
+import { frameTypes, headerBytes } from "../frames/frame-format.ts";
+import type { StreamMethod } from "../method.ts";
+import type { RpcStatus } from "../status.ts";
+import { Duplex } from "../streaming/duplex.ts";
+import type { ClientStream } from "./client-stream.ts";
+import type { OutboundCall } from "./outbound-call.ts";
 
 /** The arguments of an {@link OutboundStream}. */
 export interface OutboundStreamFields<Request, Response> {

@@ -1,11 +1,11 @@
 import { types } from "node:util";
 import { describeCause, encodeWithin } from "@octopii/common";
-import { type Codec, toOwnedBytes } from "../codecs/codec.js";
-import { isSizeError } from "../codecs/size-error.js";
-import type { RpcContext } from "../context.js";
-import { RpcError } from "../errors.js";
-import type { Method } from "../method.js";
-import type { RpcStatus } from "../status.js";
+import { type Codec, toOwnedBytes } from "../codecs/codec.ts";
+import { isSizeError } from "../codecs/size-error.ts";
+import type { RpcContext } from "../context.ts";
+import { RpcError } from "../errors.ts";
+import type { Method } from "../method.ts";
+import type { RpcStatus } from "../status.ts";
 
 /** Creates the error for a request that was never sent. */
 export function createUnsentError(

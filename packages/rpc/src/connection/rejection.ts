@@ -1,11 +1,11 @@
-import { isRpcError, RpcError } from "../errors.js";
-import { frameFlags } from "../frames/frame-format.js";
-import { largeMetadataMessage, maxMetadataBytes } from "../frames/metadata.js";
-import type { RequestBody } from "../frames/request-body.js";
-import type { RpcConfig } from "../options.js";
-import type { RpcStatus } from "../status.js";
-import type { Endpoint } from "./endpoint.js";
-import { type ConnectionLoad, smallPayloadBytes } from "./stream-memory.js";
+import { isRpcError, RpcError } from "../errors.ts";
+import { frameFlags } from "../frames/frame-format.ts";
+import { largeMetadataMessage, maxMetadataBytes } from "../frames/metadata.ts";
+import type { RequestBody } from "../frames/request-body.ts";
+import type { RpcConfig } from "../options.ts";
+import type { RpcStatus } from "../status.ts";
+import type { Endpoint } from "./endpoint.ts";
+import { type ConnectionLoad, smallPayloadBytes } from "./stream-memory.ts";
 
 /** The reason for rejecting a request without running its handler. */
 export interface Rejection {

@@ -1,11 +1,11 @@
 import type { Connection, Stream } from "@octopii/interfaces";
-import { rpcProtocol, rpcStreamCodes } from "../frames/frame-format.js";
-import type { RpcRouter } from "../router.js";
-import { Drain } from "./drain.js";
-import type { Endpoint } from "./endpoint.js";
-import { rejectStream } from "./frame-stream.js";
-import { ServerStream, type ServerStreamOwner } from "./server-stream.js";
-import type { ConnectionLoad } from "./stream-memory.js";
+import { rpcProtocol, rpcStreamCodes } from "../frames/frame-format.ts";
+import type { RpcRouter } from "../router.ts";
+import { Drain } from "./drain.ts";
+import type { Endpoint } from "./endpoint.ts";
+import { rejectStream } from "./frame-stream.ts";
+import { ServerStream, type ServerStreamOwner } from "./server-stream.ts";
+import type { ConnectionLoad } from "./stream-memory.ts";
 
 /** The limit per connection. Each of the peer's clients uses one, so more indicate a bug. */
 const maxInboundStreams = 8;

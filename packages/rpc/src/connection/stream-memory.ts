@@ -1,5 +1,5 @@
-import type { Endpoint } from "./endpoint.js";
-import type { FrameStream } from "./frame-stream.js";
+import type { Endpoint } from "./endpoint.ts";
+import type { FrameStream } from "./frame-stream.ts";
 
 /** Payloads up to this size cost no more than rejecting them, so the budget admits them. */
 export const smallPayloadBytes = 1_024;

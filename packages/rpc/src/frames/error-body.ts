@@ -1,6 +1,6 @@
 import { concatBytes, isObject } from "@octopii/common";
-import { defaultCbor } from "../codecs/cbor-codec.js";
-import { noBytes, readUint16 } from "./frame-format.js";
+import { defaultCbor } from "../codecs/cbor-codec.ts";
+import { noBytes, readUint16 } from "./frame-format.ts";
 
 /** The body of an ERROR frame. */
 export interface ErrorBody {

@@ -1,5 +1,5 @@
 import { copyToOwnBuffer, FrameReader, freeBytes, minFreedBytes, readU32 } from "@octopii/common";
-import { markShared } from "../io/shared-buffer.js";
+import { markShared } from "../io/shared-buffer.ts";
 import {
   formatVersion,
   frameTypes,
@@ -7,7 +7,7 @@ import {
   lengthBytes,
   readUint16,
   rpcStreamCodes,
-} from "./frame-format.js";
+} from "./frame-format.ts";
 
 /** A payload of 64 KiB with its headers. */
 const preallocateBytes = 66_560;

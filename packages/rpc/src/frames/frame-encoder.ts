@@ -9,7 +9,7 @@ import {
   noBytes,
   noTimeout,
   timeoutFieldBytes,
-} from "./frame-format.js";
+} from "./frame-format.ts";
 
 /**
  * A frame's state in the writer. `started`: the prefix is written, but the large payload is not.

@@ -1,7 +1,7 @@
 import { readU32 } from "@octopii/common";
-import { readMethodName } from "../method.js";
-import { frameFlags, frameTypes, timeoutFieldBytes } from "./frame-format.js";
-import { decodeMetadata, noMetadata, type RpcMetadata } from "./metadata.js";
+import { readMethodName } from "../method.ts";
+import { frameFlags, frameTypes, timeoutFieldBytes } from "./frame-format.ts";
+import { decodeMetadata, noMetadata, type RpcMetadata } from "./metadata.ts";
 
 /** The body of a REQUEST or ONE_WAY frame. */
 export interface RequestBody {

@@ -12,8 +12,8 @@ import {
   SpanStatusCode,
   trace,
 } from "@opentelemetry/api";
-import { isRpcError } from "../errors.js";
-import type { Interceptor } from "../service/interceptor.js";
+import { isRpcError } from "../errors.ts";
+import type { Interceptor } from "../service/interceptor.ts";
 
 /**
  * An interceptor for clients and servers that records a span for each call. It uses the global

@@ -1,9 +1,9 @@
 import { maxTimerMs, onAbort, toAbortError } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
-import { admitted, type CallEntry, callEntries } from "../channel/call-entry.js";
-import type { CallOptions, CallTarget } from "../connection/client.js";
-import { RpcError } from "../errors.js";
+import { admitted, type CallEntry, callEntries } from "../channel/call-entry.ts";
+import type { CallOptions, CallTarget } from "../connection/client.ts";
+import { RpcError } from "../errors.ts";
 
 type Timing = NonNullable<CallTarget["timing"]>;
 

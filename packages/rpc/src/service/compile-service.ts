@@ -1,14 +1,14 @@
 import { anObject, checkArgument, checkOptions, isStandardSchema, rule } from "@octopii/common";
-import { cborLimitRules, defaultCbor } from "../codecs/cbor-codec.js";
-import type { Codec } from "../codecs/codec.js";
-import { applyCodecLimits, type CodecLimits } from "../codecs/service-codec.js";
-import type { MessageType, MethodKind, Service } from "./define-service.js";
+import { cborLimitRules, defaultCbor } from "../codecs/cbor-codec.ts";
+import type { Codec } from "../codecs/codec.ts";
+import { applyCodecLimits, type CodecLimits } from "../codecs/service-codec.ts";
+import type { MessageType, MethodKind, Service } from "./define-service.ts";
 import {
   createOutputCodec,
   createRequestValidator,
   createResponseValidator,
   type Validator,
-} from "./schema.js";
+} from "./schema.ts";
 
 /** A service's method, resolved into the parts that both sides need on each call. */
 export interface CompiledMethod {

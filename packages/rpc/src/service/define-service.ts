@@ -8,8 +8,8 @@ import {
   rule,
 } from "@octopii/common";
 import type { StandardSchema } from "@octopii/interfaces";
-import type { Codec } from "../codecs/codec.js";
-import { aCodec, checkMethodName } from "../method.js";
+import type { Codec } from "../codecs/codec.ts";
+import { aCodec, checkMethodName } from "../method.ts";
 
 /** Which sides of a call send a stream of messages instead of a single one. */
 export type MethodKind = "unary" | "serverStream" | "clientStream" | "bidiStream";

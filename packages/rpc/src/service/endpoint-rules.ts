@@ -14,7 +14,7 @@ import {
   systemRules,
   withMethods,
 } from "@octopii/common";
-import type { TransportOptions } from "./io/load-transport.js";
+import type { TransportOptions } from "./io/load-transport.ts";
 
 const aTransport = withMethods("a transport", "listen", "connect");
 const sharedRules = {

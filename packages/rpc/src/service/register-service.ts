@@ -10,17 +10,17 @@ import {
   openMessages,
   withMethods,
 } from "@octopii/common";
-import type { RpcContext } from "../context.js";
-import { RpcError } from "../errors.js";
-import { defineMethod, defineStream } from "../method.js";
-import type { RpcOptions } from "../options.js";
-import type { RpcRouter } from "../router.js";
-import { type CompiledMethod, compileService } from "./compile-service.js";
-import type { Received, Sent, Service, ServiceMethod } from "./define-service.js";
-import { type InterceptedCall, type Interceptor, InterceptorChain } from "./interceptor.js";
-import { readOnce } from "./read-once.js";
-import { validateRequests, validateResponses } from "./schema.js";
-import { done, type Messages, toIterable } from "./wrap-stream.js";
+import type { RpcContext } from "../context.ts";
+import { RpcError } from "../errors.ts";
+import { defineMethod, defineStream } from "../method.ts";
+import type { RpcOptions } from "../options.ts";
+import type { RpcRouter } from "../router.ts";
+import { type CompiledMethod, compileService } from "./compile-service.ts";
+import type { Received, Sent, Service, ServiceMethod } from "./define-service.ts";
+import { type InterceptedCall, type Interceptor, InterceptorChain } from "./interceptor.ts";
+import { readOnce } from "./read-once.ts";
+import { validateRequests, validateResponses } from "./schema.ts";
+import { done, type Messages, toIterable } from "./wrap-stream.ts";
 
 /** The handler of one method. Write an `async function*` to return a stream. */
 export type MethodHandler<Method> =

@@ -7,11 +7,11 @@ import {
   toIssue,
 } from "@octopii/common";
 import type { Outcome, StandardSchema } from "@octopii/interfaces";
-import type { Codec } from "../codecs/codec.js";
-import { isSizeError } from "../codecs/size-error.js";
-import { InvalidResponseError } from "../connection/handler-failure.js";
-import { RpcError } from "../errors.js";
-import { type Messages, toIterable, wrapStream } from "./wrap-stream.js";
+import type { Codec } from "../codecs/codec.ts";
+import { isSizeError } from "../codecs/size-error.ts";
+import { InvalidResponseError } from "../connection/handler-failure.ts";
+import { RpcError } from "../errors.ts";
+import { type Messages, toIterable, wrapStream } from "./wrap-stream.ts";
 
 /** Returns the validated value. The result is a promise only if the schema is asynchronous. */
 export type Validator = (value: unknown) => unknown;

@@ -1,13 +1,13 @@
 import { aString, checkArgument, checkOptions } from "@octopii/common";
-import { type CloseOptions, closeRules } from "../connection/client.js";
-import type { RpcOptions } from "../options.js";
-import type { RpcRouter } from "../router.js";
-import { createRpc } from "../rpc.js";
-import type { RpcStats } from "../stats.js";
-import type { Service } from "./define-service.js";
-import { checkEndpointOptions } from "./endpoint-rules.js";
-import { errorLogger, loadTransport, type TransportOptions } from "./io/load-transport.js";
-import { registerService, type ServiceHandlers, type ServiceOptions } from "./register-service.js";
+import { type CloseOptions, closeRules } from "../connection/client.ts";
+import type { RpcOptions } from "../options.ts";
+import type { RpcRouter } from "../router.ts";
+import { createRpc } from "../rpc.ts";
+import type { RpcStats } from "../stats.ts";
+import type { Service } from "./define-service.ts";
+import { checkEndpointOptions } from "./endpoint-rules.ts";
+import { errorLogger, loadTransport, type TransportOptions } from "./io/load-transport.ts";
+import { registerService, type ServiceHandlers, type ServiceOptions } from "./register-service.ts";
 
 /** Options of {@link serve}. */
 export interface ServeOptions extends TransportOptions, ServiceOptions {

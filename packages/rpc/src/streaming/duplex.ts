@@ -1,14 +1,14 @@
 import { readU32 } from "@octopii/common";
-import type { Codec } from "../codecs/codec.js";
-import type { FrameProblem } from "../frames/frame-decoder.js";
+import type { Codec } from "../codecs/codec.ts";
+import type { FrameProblem } from "../frames/frame-decoder.ts";
 import {
   frameFlags,
   frameTypes,
   isValidStreamBody,
   rpcStreamCodes,
-} from "../frames/frame-format.js";
-import { MessageReceiver, type ReceiverLink } from "./message-receiver.js";
-import { MessageSender, type SenderLink } from "./message-sender.js";
+} from "../frames/frame-format.ts";
+import { MessageReceiver, type ReceiverLink } from "./message-receiver.ts";
+import { MessageSender, type SenderLink } from "./message-sender.ts";
 
 /**
  * Both directions of a streaming call, on either side of the connection.

@@ -1,8 +1,8 @@
 import { copyToOwnBuffer, minFreedBytes, readU32 } from "@octopii/common";
-import type { Codec } from "../codecs/codec.js";
-import { createCreditFrame, type OutgoingFrame } from "../frames/frame-encoder.js";
-import { frameCostBytes, lengthBytes, streamWindowBytes } from "../frames/frame-format.js";
-import { RecentBytes, type WindowPool } from "./window-pool.js";
+import type { Codec } from "../codecs/codec.ts";
+import { createCreditFrame, type OutgoingFrame } from "../frames/frame-encoder.ts";
+import { frameCostBytes, lengthBytes, streamWindowBytes } from "../frames/frame-format.ts";
+import { RecentBytes, type WindowPool } from "./window-pool.ts";
 
 /** Connects a {@link MessageReceiver} to its call. */
 export interface ReceiverLink {

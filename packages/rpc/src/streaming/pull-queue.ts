@@ -1,5 +1,5 @@
 import type { Timer } from "@octopii/interfaces";
-import type { Endpoint } from "../connection/endpoint.js";
+import type { Endpoint } from "../connection/endpoint.ts";
 
 /** A call that expects no large message reserves nothing, so only this many start in one turn. */
 const maxStartsPerTurn = 32;

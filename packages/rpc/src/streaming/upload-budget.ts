@@ -1,4 +1,4 @@
-import type { RpcConfig } from "../options.js";
+import type { RpcConfig } from "../options.ts";
 
 /**
  * Limits the messages that all streaming calls of a client have sent and their handlers have not

@@ -1,5 +1,5 @@
 import type { Connection, Stream } from "@octopii/interfaces";
-import type { Endpoint } from "../connection/endpoint.js";
+import type { Endpoint } from "../connection/endpoint.ts";
 
 /** The queueing delay that a grown window may add, unless a quarter of a round trip is more. */
 const targetDelayMs = 25;

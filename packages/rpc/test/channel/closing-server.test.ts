@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { ask, startServers } from "../support/servers.js";
+import { ask, startServers } from "../support/servers.ts";
 
 async function startDraining(addresses: string[]) {
   const servers = await startServers({ addresses });

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { ask, startServers } from "../support/servers.js";
+import { ask, startServers } from "../support/servers.ts";
 
 it.each([false, true])(
   "names idleTimeoutMs after a blocked server's connection timed out (idempotent: %s)",

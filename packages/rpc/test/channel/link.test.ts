@@ -1,10 +1,10 @@
 import type { Connection } from "@octopii/interfaces";
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { Link, type LinkState } from "../../src/channel/link.js";
-import type { ConnectionClient } from "../../src/connection/client.js";
-import { createRpc } from "../../src/index.js";
-import { ask } from "../support/servers.js";
+import { Link, type LinkState } from "../../src/channel/link.ts";
+import type { ConnectionClient } from "../../src/connection/client.ts";
+import { createRpc } from "../../src/index.ts";
+import { ask } from "../support/servers.ts";
 
 /** Connects a link to a server whose handler responds when `response` is resolved. */
 async function start(addresses = ["a:1", "b:1"]) {

@@ -1,7 +1,7 @@
 import { markAllocating } from "@octopii/common";
 import { expect, it } from "vitest";
-import { bytesCodec, defineMethod } from "../../src/index.js";
-import { ask, startServers } from "../support/servers.js";
+import { bytesCodec, defineMethod } from "../../src/index.ts";
+import { ask, startServers } from "../support/servers.ts";
 
 const single = { addresses: ["a:1"] };
 const mebibyte = 1024 * 1024;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { RpcError } from "../../src/index.js";
-import { ask, startServers } from "../support/servers.js";
+import { RpcError } from "../../src/index.ts";
+import { ask, startServers } from "../support/servers.ts";
 
 class RefusalError extends Error {
   readonly code = "REFUSED";

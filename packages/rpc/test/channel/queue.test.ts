@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, expect, it } from "vitest";
-import { ask, startServers } from "../support/servers.js";
-import { chat, read } from "../support/streaming.js";
+import { ask, startServers } from "../support/servers.ts";
+import { chat, read } from "../support/streaming.ts";
 
 /** Fills the only connection and its reserve with calls that end when `response` is resolved. */
 async function fill() {

@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { ask, startServers } from "../support/servers.js";
+import { ask, startServers } from "../support/servers.ts";
 
 async function start(lookUp?: () => string[]) {
   const addresses = lookUp ? ["service:1"] : ["a:1", "b:1"];

@@ -1,6 +1,6 @@
 import type { Transport } from "@octopii/interfaces";
 import { expect, it, vi } from "vitest";
-import { ServerList } from "../../src/channel/server-list.js";
+import { ServerList } from "../../src/channel/server-list.ts";
 
 function createList(records: string[]) {
   const resolve = vi.fn(async () => records);

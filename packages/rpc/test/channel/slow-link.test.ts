@@ -1,7 +1,7 @@
 import { TransportError } from "@octopii/common";
 import { describe, expect, it, vi } from "vitest";
-import { defineStream, textCodec } from "../../src/index.js";
-import { ask, startServers } from "../support/servers.js";
+import { defineStream, textCodec } from "../../src/index.ts";
+import { ask, startServers } from "../support/servers.ts";
 
 const single = { addresses: ["a:1"] };
 const long = { timeoutMs: 60_000 };

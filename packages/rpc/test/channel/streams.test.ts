@@ -1,8 +1,8 @@
 import { PassThrough } from "node:stream";
 import { expect, it } from "vitest";
-import { RpcError } from "../../src/index.js";
-import { startServers } from "../support/servers.js";
-import { chat, createSource, read } from "../support/streaming.js";
+import { RpcError } from "../../src/index.ts";
+import { startServers } from "../support/servers.ts";
+import { chat, createSource, read } from "../support/streaming.ts";
 
 /** Server `a` sends `first` and then waits. Server `b` echoes. */
 async function setUp(first: readonly string[] = [], error?: Error) {

@@ -3,7 +3,7 @@ import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { clientStream, connect, defineService, serve, unary } from "../../src/index.js";
+import { clientStream, connect, defineService, serve, unary } from "../../src/index.ts";
 
 const service = defineService("app", {
   echo: unary<number, number>(),

@@ -10,8 +10,8 @@ import {
   type Interceptor,
   serverStream,
   unary,
-} from "../../src/index.js";
-import { collect, numberHandlers, numbers, start } from "./fixture.js";
+} from "../../src/index.ts";
+import { collect, numberHandlers, numbers, start } from "./fixture.ts";
 
 const slow: Interceptor = (_call, next) => nextTurn().then(next);
 const createIdle = (): PassThrough => {

@@ -1,5 +1,5 @@
 // A script that never closes its first client. It prints what it has completed.
-import { connect, defineService, serverStream, unary } from "../../src/index.js";
+import { connect, defineService, serverStream, unary } from "../../src/index.ts";
 
 const [address, transport, certificates] = process.argv.slice(2) as [string, "tcp", string];
 const service = defineService("slow", {

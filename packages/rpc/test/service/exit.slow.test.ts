@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
-import { defineService, serve, serverStream, unary } from "../../src/index.js";
+import { defineService, serve, serverStream, unary } from "../../src/index.ts";
 
 const service = defineService("slow", {
   echo: unary<string, string>(),

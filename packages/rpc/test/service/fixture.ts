@@ -12,7 +12,7 @@ import {
   serve,
   serverStream,
   unary,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 /** A service with one method of each kind. */
 export const numbers = defineService("numbers", {

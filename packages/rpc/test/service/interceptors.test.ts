@@ -12,10 +12,10 @@ import {
   RpcError,
   type ServiceClient,
   type ServiceHandlers,
-} from "../../src/index.js";
-import { openTelemetryInterceptor } from "../../src/opentelemetry/index.js";
-import type { InterceptedCall } from "../../src/service/interceptor.js";
-import { collect, numberHandlers, numbers, start } from "./fixture.js";
+} from "../../src/index.ts";
+import { openTelemetryInterceptor } from "../../src/opentelemetry/index.ts";
+import type { InterceptedCall } from "../../src/service/interceptor.ts";
+import { collect, numberHandlers, numbers, start } from "./fixture.ts";
 
 type Client = ServiceClient<typeof numbers>;
 

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { expect, it, vi } from "vitest";
-import { type Interceptor, type RpcContext, RpcError } from "../../src/index.js";
-import { collect, numberHandlers, numbers, start } from "./fixture.js";
+import { type Interceptor, type RpcContext, RpcError } from "../../src/index.ts";
+import { collect, numberHandlers, numbers, start } from "./fixture.ts";
 
 it.each(["client", "server"])("ends an idle stream when a %s interceptor throws", async (side) => {
   const token = new AbortController();

@@ -7,10 +7,10 @@ import {
   registerService,
   serverStream,
   unary,
-} from "../../src/index.js";
-import type { ServiceOptions } from "../../src/service/register-service.js";
-import { createHarness } from "../support/harness.js";
-import { read } from "../support/streaming.js";
+} from "../../src/index.ts";
+import type { ServiceOptions } from "../../src/service/register-service.ts";
+import { createHarness } from "../support/harness.ts";
+import { read } from "../support/streaming.ts";
 
 const anyValue = {
   "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) },

@@ -13,7 +13,7 @@ import {
   readWithPipeline,
 } from "@octopii/test-helpers/node-values";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { createChannel } from "../../src/channel/index.js";
+import { createChannel } from "../../src/channel/index.ts";
 import {
   bidiStream,
   bytesCodec,
@@ -29,9 +29,9 @@ import {
   serve,
   serverStream,
   unary,
-} from "../../src/index.js";
-import { loadTransport } from "../../src/service/io/load-transport.js";
-import { collect } from "./fixture.js";
+} from "../../src/index.ts";
+import { loadTransport } from "../../src/service/io/load-transport.ts";
+import { collect } from "./fixture.ts";
 
 const raw = { request: bytesCodec, response: bytesCodec };
 const files = defineService("files", {

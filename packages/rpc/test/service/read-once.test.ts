@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { RpcError } from "../../src/index.js";
-import { collect, numberHandlers, numbers, start } from "./fixture.js";
+import { RpcError } from "../../src/index.ts";
+import { collect, numberHandlers, numbers, start } from "./fixture.ts";
 
 describe("a second reader of a stream", () => {
   it("gets the error of the first", async () => {

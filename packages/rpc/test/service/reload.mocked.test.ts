@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { backgroundScheduler } from "@octopii/system";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { loadTransport, type TransportOptions } from "../../src/service/io/load-transport.js";
+import { loadTransport, type TransportOptions } from "../../src/service/io/load-transport.ts";
 
 async function load(options: TransportOptions): Promise<void> {
   const transport = await loadTransport(options);

@@ -9,9 +9,9 @@ import {
   type StandardSchema,
   serverStream,
   unary,
-} from "../../src/index.js";
-import { createHarness } from "../support/harness.js";
-import { collect } from "./fixture.js";
+} from "../../src/index.ts";
+import { createHarness } from "../support/harness.ts";
+import { collect } from "./fixture.ts";
 
 const define = (options: { response?: StandardSchema }) =>
   defineService("users", {

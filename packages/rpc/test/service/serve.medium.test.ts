@@ -9,8 +9,8 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { connect, defineService, serve, unary } from "../../src/index.js";
-import { loadTransport } from "../../src/service/io/load-transport.js";
+import { connect, defineService, serve, unary } from "../../src/index.ts";
+import { loadTransport } from "../../src/service/io/load-transport.ts";
 
 const service = defineService("app", { whoami: unary<void, string>() });
 const address = "127.0.0.1:0";

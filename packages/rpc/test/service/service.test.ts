@@ -15,9 +15,9 @@ import {
   serverStream,
   textCodec,
   unary,
-} from "../../src/index.js";
-import { createHarness } from "../support/harness.js";
-import { collect, numberHandlers, numbers, start } from "./fixture.js";
+} from "../../src/index.ts";
+import { createHarness } from "../support/harness.ts";
+import { collect, numberHandlers, numbers, start } from "./fixture.ts";
 
 describe("a service", () => {
   it("serves all four kinds of method with inferred types", async () => {

@@ -9,8 +9,8 @@ import {
   createServiceClient,
   defineService,
   registerService,
-} from "../../src/index.js";
-import { createHarness } from "../support/harness.js";
+} from "../../src/index.ts";
+import { createHarness } from "../support/harness.ts";
 
 const tunnel = defineService("tunnel", {
   forward: bidiStream({ request: bytesCodec, response: bytesCodec }),

@@ -4,9 +4,9 @@ import {
   createServiceClient,
   type Interceptor,
   registerService,
-} from "../../src/index.js";
-import { startServers } from "../support/servers.js";
-import { collect, numberHandlers, numbers } from "./fixture.js";
+} from "../../src/index.ts";
+import { startServers } from "../support/servers.ts";
+import { collect, numberHandlers, numbers } from "./fixture.ts";
 
 describe.each(["channel", "connection"])("on a %s with a default timeout of 1 s", (kind) => {
   /** The interceptor waits before and after `next()`. Only `double(1)` gets a response. */

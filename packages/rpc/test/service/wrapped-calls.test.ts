@@ -1,8 +1,8 @@
 import { EventEmitter, on, once } from "node:events";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { defineService, type Interceptor, RpcError, serverStream, unary } from "../../src/index.js";
-import { start } from "./fixture.js";
+import { defineService, type Interceptor, RpcError, serverStream, unary } from "../../src/index.ts";
+import { start } from "./fixture.ts";
 
 const pass: Interceptor = (_call, next) => next();
 

@@ -4,7 +4,7 @@ import {
   defineOneWay,
   type Method,
   type OneWayMethod,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 /** Defines a method whose request and response are bytes. */
 export const bytesMethod = (name: string): Method<Uint8Array, Uint8Array> =>

@@ -6,7 +6,7 @@ import type {
   Stream,
   StreamClose,
 } from "@octopii/interfaces";
-import type { ManualTime } from "./manual-time.js";
+import type { ManualTime } from "./manual-time.ts";
 
 export interface FakeOptions {
   /** `write()` returns false once the peer has more unread bytes than this. Default: 1 MiB. */

@@ -1,13 +1,13 @@
 import type { Logger } from "@octopii/interfaces";
-import { rpcProtocol } from "../../src/frames/frame-format.js";
-import { createRpc, type Rpc, type RpcClient, type RpcOptions } from "../../src/index.js";
+import { rpcProtocol } from "../../src/frames/frame-format.ts";
+import { createRpc, type Rpc, type RpcClient, type RpcOptions } from "../../src/index.ts";
 import {
   createConnectionPair,
   type FakeConnection,
   type FakeOptions,
   type FakeStream,
-} from "./fake-connection.js";
-import { ManualTime } from "./manual-time.js";
+} from "./fake-connection.ts";
+import { ManualTime } from "./manual-time.ts";
 
 export interface Harness {
   readonly time: ManualTime;

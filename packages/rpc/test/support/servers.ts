@@ -1,8 +1,8 @@
 import type { Connection, Transport } from "@octopii/interfaces";
 import { createSimulation, type World } from "@octopii/testing";
-import { createChannel } from "../../src/channel/channel.js";
-import type { ChannelPolicy } from "../../src/channel/policy.js";
-import type { Channel, ChannelOptions } from "../../src/channel/types.js";
+import { createChannel } from "../../src/channel/channel.ts";
+import type { ChannelPolicy } from "../../src/channel/policy.ts";
+import type { Channel, ChannelOptions } from "../../src/channel/types.ts";
 import {
   createRouter,
   createRpc,
@@ -11,7 +11,7 @@ import {
   type Rpc,
   type RpcRouter,
   textCodec,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 export const ask: Method<string, string> = defineMethod("ask", {
   request: textCodec,

@@ -3,8 +3,8 @@ import {
   encodePrefix,
   type FrameFields,
   getPrefixSize,
-} from "../../src/frames/frame-encoder.js";
-import { bytesCodec, defineStream, type StreamMethod, textCodec } from "../../src/index.js";
+} from "../../src/frames/frame-encoder.ts";
+import { bytesCodec, defineStream, type StreamMethod, textCodec } from "../../src/index.ts";
 
 export const chat: StreamMethod<string, string> = defineStream("chat", {
   request: textCodec,

@@ -1,5 +1,5 @@
 import type { Outcome } from "@octopii/interfaces";
-import { LaneError, type LaneErrorCode } from "../errors.js";
+import { LaneError, type LaneErrorCode } from "../errors.ts";
 
 /**
  * The wire number of each error code, used in `abort` frames and as the stream reset code. The

@@ -11,14 +11,14 @@ import {
   writeU64,
 } from "@octopii/common";
 import type { FileAttributes, Outcome } from "@octopii/interfaces";
-import type { DirectorySummary } from "../transfer.js";
+import type { DirectorySummary } from "../transfer.ts";
 import {
   chunkHeaderBytes,
   digestBytes,
   featureBatch,
   frameKinds,
   idBytes,
-} from "./frame-format.js";
+} from "./frame-format.ts";
 
 /** The size of the length that precedes each frame. */
 export const prefixBytes = 4;

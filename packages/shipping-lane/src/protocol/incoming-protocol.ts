@@ -1,6 +1,6 @@
-import { LaneError, type LaneErrorCode } from "../errors.js";
-import { findEntryNameProblem, findNameProblem } from "../name.js";
-import { toFailureNumber } from "./failure-codes.js";
+import { LaneError, type LaneErrorCode } from "../errors.ts";
+import { findEntryNameProblem, findNameProblem } from "../name.ts";
+import { toFailureNumber } from "./failure-codes.ts";
 import {
   featureBatch,
   featureResume,
@@ -9,7 +9,7 @@ import {
   maxBatchBytes,
   maxChunkBytes,
   maxOutstandingHaves,
-} from "./frame-format.js";
+} from "./frame-format.ts";
 import {
   decodeChunk,
   decodeCount,
@@ -22,7 +22,7 @@ import {
   type Offer,
   sumSizes,
   type Total,
-} from "./frames.js";
+} from "./frames.ts";
 
 /** The position of a chunk in the content. */
 export interface Span {

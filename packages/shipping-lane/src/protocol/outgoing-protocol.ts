@@ -1,14 +1,14 @@
 import type { Outcome } from "@octopii/interfaces";
-import { LaneError, type LaneErrorCode } from "../errors.js";
-import { checkMetadata } from "../name.js";
-import { toFailureCode } from "./failure-codes.js";
+import { LaneError, type LaneErrorCode } from "../errors.ts";
+import { checkMetadata } from "../name.ts";
+import { toFailureCode } from "./failure-codes.ts";
 import {
   featureBatch,
   featureResume,
   frameKinds,
   hashSha256,
   maxOutstandingHaves,
-} from "./frame-format.js";
+} from "./frame-format.ts";
 import {
   decodeAbort,
   decodeCount,
@@ -22,7 +22,7 @@ import {
   type Offer,
   sumSizes,
   type Total,
-} from "./frames.js";
+} from "./frames.ts";
 
 /** Describes an outgoing transfer. */
 export type OutgoingTransfer = Omit<Offer, "hash" | "features">;

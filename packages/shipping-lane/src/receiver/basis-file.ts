@@ -1,7 +1,7 @@
 import type { File } from "@octopii/interfaces";
-import type { ResolvedDependencies } from "../dependencies.js";
-import { createStorageError } from "../errors.js";
-import type { PartialFile, PartialFileStore } from "./partial-file-store.js";
+import type { ResolvedDependencies } from "../dependencies.ts";
+import { createStorageError } from "../errors.ts";
+import type { PartialFile, PartialFileStore } from "./partial-file-store.ts";
 
 /**
  * A partial file from which a resumed transfer copies matching chunks, like rsync's "basis file".

@@ -1,7 +1,7 @@
 import type { FileSystem } from "@octopii/interfaces";
-import { createLocalError, createStorageError, getSystemCode, type LaneError } from "../errors.js";
-import { type Entry, isDirectory, isLastBatch } from "../protocol/frames.js";
-import { type Batch, resolveEntry } from "./batch-files.js";
+import { createLocalError, createStorageError, getSystemCode, type LaneError } from "../errors.ts";
+import { type Entry, isDirectory, isLastBatch } from "../protocol/frames.ts";
+import { type Batch, resolveEntry } from "./batch-files.ts";
 
 /** A call that fails never sends its last batch, so the oldest are forgotten above this number. */
 const maxCalls = 1_024;

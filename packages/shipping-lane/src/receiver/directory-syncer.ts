@@ -1,9 +1,9 @@
 import { dirname } from "node:path";
 import type { Semaphore } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
-import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
-import { createLocalError, createStorageError, getSystemCode } from "../errors.js";
-import type { PartialFileStore } from "./partial-file-store.js";
+import { fileConcurrency, forEachConcurrently } from "../concurrency.ts";
+import { createLocalError, createStorageError, getSystemCode } from "../errors.ts";
+import type { PartialFileStore } from "./partial-file-store.ts";
 
 /** Whether opening the directory failed. Its fsync has not started, so no entry was discarded. */
 const isOpenError = (error: unknown): boolean =>

@@ -3,9 +3,9 @@ import { basename, dirname } from "node:path";
 import { ifMissing, sleep } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { type FileJob, type FileStep, runFileJob } from "@octopii/system";
-import type { ResolvedDependencies } from "../dependencies.js";
-import { getSystemCode } from "../errors.js";
-import { foldName, temporaryPrefix } from "../name.js";
+import type { ResolvedDependencies } from "../dependencies.ts";
+import { getSystemCode } from "../errors.ts";
+import { foldName, temporaryPrefix } from "../name.ts";
 
 /** The length of the digest that ends the name of a claim or a candidate. */
 export const tagLength = 32;

@@ -1,8 +1,8 @@
 import { timingSafeEqual } from "node:crypto";
 import type { File, FileStats, FileSystem } from "@octopii/interfaces";
-import { createExistsError, createStorageError, LaneError } from "../errors.js";
-import { runsOnWindows } from "../name.js";
-import type { Target } from "./target.js";
+import { createExistsError, createStorageError, LaneError } from "../errors.ts";
+import { runsOnWindows } from "../name.ts";
+import type { Target } from "./target.ts";
 
 interface ExistingTargetOptions {
   readonly fileSystem: FileSystem;

@@ -1,7 +1,7 @@
 import type { Clock, PeerIdentity, Stream } from "@octopii/interfaces";
-import type { LaneConnection } from "../dependencies.js";
-import { LaneError } from "../errors.js";
-import { sendEmptyReceipt } from "../stream/frame-stream.js";
+import type { LaneConnection } from "../dependencies.ts";
+import { LaneError } from "../errors.ts";
+import { sendEmptyReceipt } from "../stream/frame-stream.ts";
 
 /** A queued incoming transfer holds an unread stream, so it costs up to one flow control window. */
 const maxQueuedStreams = 1_024;

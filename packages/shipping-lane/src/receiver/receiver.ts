@@ -9,11 +9,11 @@ import {
 } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import { anchorPath } from "@octopii/system";
-import { receiveRules, saveRules } from "../call-rules.js";
-import { createDirectoryError, createTooLargeError, LaneError, withDetails } from "../errors.js";
-import { guardCallback, type LaneContext } from "../lane-context.js";
-import { runsOnWindows } from "../name.js";
-import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
+import { receiveRules, saveRules } from "../call-rules.ts";
+import { createDirectoryError, createTooLargeError, LaneError, withDetails } from "../errors.ts";
+import { guardCallback, type LaneContext } from "../lane-context.ts";
+import { runsOnWindows } from "../name.ts";
+import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.ts";
 import {
   computeDigest,
   type Entry,
@@ -21,13 +21,13 @@ import {
   encodeTotal,
   isLastBatch,
   type Offer,
-} from "../protocol/frames.js";
-import { IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
-import { computeCallId, computeDirectoryId } from "../protocol/tree-digest.js";
-import { ReceiptSender } from "../stream/frame-stream.js";
-import { HandledStream } from "../stream/handled-stream.js";
-import { createHandlerTimeoutError } from "../stream/handler-watchdog.js";
-import { describeStall } from "../stream/progress-watchdog.js";
+} from "../protocol/frames.ts";
+import { IncomingProtocol, type Span } from "../protocol/incoming-protocol.ts";
+import { computeCallId, computeDirectoryId } from "../protocol/tree-digest.ts";
+import { ReceiptSender } from "../stream/frame-stream.ts";
+import { HandledStream } from "../stream/handled-stream.ts";
+import { createHandlerTimeoutError } from "../stream/handler-watchdog.ts";
+import { describeStall } from "../stream/progress-watchdog.ts";
 import type {
   IncomingOffer,
   OfferHandler,
@@ -36,13 +36,13 @@ import type {
   SaveOptions,
   SaveResult,
   TransferResult,
-} from "../transfer.js";
-import type { Inbox } from "./inbox.js";
-import type { LockRequester } from "./path-locks.js";
-import { requestOffer } from "./request-offer.js";
-import { aSink, SinkTarget } from "./sink-target.js";
-import type { StagedBatch } from "./staging.js";
-import { MemoryTarget, type Target } from "./target.js";
+} from "../transfer.ts";
+import type { Inbox } from "./inbox.ts";
+import type { LockRequester } from "./path-locks.ts";
+import { requestOffer } from "./request-offer.ts";
+import { aSink, SinkTarget } from "./sink-target.ts";
+import type { StagedBatch } from "./staging.ts";
+import { MemoryTarget, type Target } from "./target.ts";
 
 /** The shortest interval between the receipts that report disk work. */
 const workReportMs = 50;

@@ -1,8 +1,8 @@
-import { LaneError } from "../errors.js";
-import { createStreamError, toFailureCode } from "../protocol/failure-codes.js";
-import { frameKinds } from "../protocol/frame-format.js";
-import { decodeAbort, encodeRequest, prefixBytes } from "../protocol/frames.js";
-import type { FrameStream } from "../stream/frame-stream.js";
+import { LaneError } from "../errors.ts";
+import { createStreamError, toFailureCode } from "../protocol/failure-codes.ts";
+import { frameKinds } from "../protocol/frame-format.ts";
+import { decodeAbort, encodeRequest, prefixBytes } from "../protocol/frames.ts";
+import type { FrameStream } from "../stream/frame-stream.ts";
 
 /**
  * Requests the file `name` from `peer`, and returns the frame that should be its offer.

@@ -1,8 +1,8 @@
-import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
-import { createLocalError, createStorageError, LaneError } from "../errors.js";
-import { temporaryPrefix } from "../name.js";
-import { TreeDigest } from "../protocol/tree-digest.js";
-import { type Batch, type BatchContext, hashFile } from "./batch-files.js";
+import { fileConcurrency, forEachConcurrently } from "../concurrency.ts";
+import { createLocalError, createStorageError, LaneError } from "../errors.ts";
+import { temporaryPrefix } from "../name.ts";
+import { TreeDigest } from "../protocol/tree-digest.ts";
+import { type Batch, type BatchContext, hashFile } from "./batch-files.ts";
 
 /** A batch that is saved to a staging directory. */
 export interface StagedBatch {

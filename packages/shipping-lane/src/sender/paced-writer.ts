@@ -1,7 +1,7 @@
 import type { RateLimit, TransferWindow } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
-import type { ResolvedDependencies } from "../dependencies.js";
-import type { FrameStream } from "../stream/frame-stream.js";
+import type { ResolvedDependencies } from "../dependencies.ts";
+import type { FrameStream } from "../stream/frame-stream.ts";
 
 /** Writes the frames of one transfer in pieces, within its congestion window and rate limits. */
 export class PacedWriter {

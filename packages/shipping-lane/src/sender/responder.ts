@@ -1,19 +1,19 @@
 import { aPath, checkArgument, checkOptions } from "@octopii/common";
 import type { Stream } from "@octopii/interfaces";
 import { anchorPath } from "@octopii/system";
-import { sendRules } from "../call-rules.js";
-import type { LaneConnection } from "../dependencies.js";
-import { getSystemCode, isLaneError, LaneError, withDetails } from "../errors.js";
-import { type LaneContext, withSignal } from "../lane-context.js";
-import { findNameProblem, runsOnWindows } from "../name.js";
-import { maxResponseBytes } from "../protocol/frame-format.js";
-import { decodeRequest, encodeCount } from "../protocol/frames.js";
-import { HandledStream } from "../stream/handled-stream.js";
-import { createHandlerTimeoutError } from "../stream/handler-watchdog.js";
-import { describeStall } from "../stream/progress-watchdog.js";
-import type { IncomingRequest, RequestHandler } from "../transfer.js";
-import { openFileSource } from "./file-source.js";
-import { type PendingSource, sendSource } from "./sender.js";
+import { sendRules } from "../call-rules.ts";
+import type { LaneConnection } from "../dependencies.ts";
+import { getSystemCode, isLaneError, LaneError, withDetails } from "../errors.ts";
+import { type LaneContext, withSignal } from "../lane-context.ts";
+import { findNameProblem, runsOnWindows } from "../name.ts";
+import { maxResponseBytes } from "../protocol/frame-format.ts";
+import { decodeRequest, encodeCount } from "../protocol/frames.ts";
+import { HandledStream } from "../stream/handled-stream.ts";
+import { createHandlerTimeoutError } from "../stream/handler-watchdog.ts";
+import { describeStall } from "../stream/progress-watchdog.ts";
+import type { IncomingRequest, RequestHandler } from "../transfer.ts";
+import { openFileSource } from "./file-source.ts";
+import { type PendingSource, sendSource } from "./sender.ts";
 
 /**
  * Runs one incoming request, until it is rejected or a `Sender` takes over its stream.

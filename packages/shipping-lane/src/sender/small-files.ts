@@ -1,7 +1,7 @@
 import { orAborted } from "@octopii/common";
 import { type FileJob, type FileStep, runFileJob, type StepResult } from "@octopii/system";
-import { getSystemCode, withDetails } from "../errors.js";
-import { ProgressWatchdog } from "../stream/progress-watchdog.js";
+import { getSystemCode, withDetails } from "../errors.ts";
+import { ProgressWatchdog } from "../stream/progress-watchdog.ts";
 import {
   createChangedError,
   createFileError,
@@ -9,7 +9,7 @@ import {
   createTimeoutError,
   getContentVersion,
   type SourceContext,
-} from "./file-source.js";
+} from "./file-source.ts";
 
 /** A directory that is being sent. */
 export interface SourceTree extends SourceContext {

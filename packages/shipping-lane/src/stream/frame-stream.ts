@@ -1,7 +1,7 @@
 import { FrameReader, minFlightBytes, readChunk, writeChunk } from "@octopii/common";
 import type { Scheduler, Stream, StreamClose } from "@octopii/interfaces";
-import { LaneError } from "../errors.js";
-import { encodeCount } from "../protocol/frames.js";
+import { LaneError } from "../errors.ts";
+import { encodeCount } from "../protocol/frames.ts";
 
 /** Enough for a final frame and the `receipt` and `ack` frames before it. */
 const maxEagerReads = 8;

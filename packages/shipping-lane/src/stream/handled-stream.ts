@@ -1,12 +1,12 @@
 import { aString, checkArgument, onAbort } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
-import { createLocalError } from "../errors.js";
-import type { LaneContext } from "../lane-context.js";
-import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
-import { createAbortFrame } from "../protocol/incoming-protocol.js";
-import { FrameStream } from "./frame-stream.js";
-import { HandlerWatchdog } from "./handler-watchdog.js";
-import { ProgressWatchdog } from "./progress-watchdog.js";
+import { createLocalError } from "../errors.ts";
+import type { LaneContext } from "../lane-context.ts";
+import { createStreamError, toFailureNumber } from "../protocol/failure-codes.ts";
+import { createAbortFrame } from "../protocol/incoming-protocol.ts";
+import { FrameStream } from "./frame-stream.ts";
+import { HandlerWatchdog } from "./handler-watchdog.ts";
+import { ProgressWatchdog } from "./progress-watchdog.ts";
 
 /** A stream with an offer or a request, which a handler of the application accepts or rejects. */
 export abstract class HandledStream {

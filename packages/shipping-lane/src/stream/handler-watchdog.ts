@@ -1,6 +1,6 @@
 import type { Outcome, Timer } from "@octopii/interfaces";
-import { LaneError } from "../errors.js";
-import type { LaneContext } from "../lane-context.js";
+import { LaneError } from "../errors.ts";
+import type { LaneContext } from "../lane-context.ts";
 
 /** Short, because the peer's `noProgressTimeoutMs` is unknown and may be far below this side's. */
 const maxKeepAliveIntervalMs = 250;

@@ -16,7 +16,7 @@ import {
   type OfferHandler,
   type ShippingLane,
   type ShippingLaneOptions,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 /** Matches the name of a partial file. */
 export const partialName: RegExp = /^\.octopii-lane-1-[0-9a-f]{32}-\d+-[0-9a-f]{24}$/;

@@ -2,7 +2,7 @@
 import fs from "node:fs";
 import { identifyForCluster } from "@octopii/certificates";
 import { createTcpTransport } from "@octopii/transport-tcp";
-import { createShippingLane } from "../../src/index.js";
+import { createShippingLane } from "../../src/index.ts";
 
 const [directory = "", killAt, address] = process.argv.slice(2);
 process.chdir(directory);

@@ -1,7 +1,7 @@
 import type { SimulatedProcess } from "@octopii/testing";
 import { expect } from "vitest";
-import type { ShippingLaneOptions } from "../../src/index.js";
-import { captureError, content, fingerprint, LaneHarness, tampered } from "./harness.js";
+import type { ShippingLaneOptions } from "../../src/index.ts";
+import { captureError, content, fingerprint, LaneHarness, tampered } from "./harness.ts";
 
 export const chunkBytes = 1_024;
 /** Has more chunks than `maxOutstandingHaves`, and a short last chunk. */

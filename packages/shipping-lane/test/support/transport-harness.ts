@@ -11,7 +11,7 @@ import {
   createShippingLane,
   type ShippingLane,
   type ShippingLaneOptions,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 export type Kind = "memory" | "tcp" | "quic";
 

@@ -1,9 +1,9 @@
 import { aNumber, anObject, checkArgument } from "@octopii/common";
 import type { TraceRecord } from "@octopii/testing";
-import { shrink } from "./plan/shrink.js";
-import type { ClusterRunResult } from "./run/options.js";
-import { type SimulateOptions, simulate } from "./simulate.js";
-import { renderPage } from "./viewer/page.js";
+import { shrink } from "./plan/shrink.ts";
+import type { ClusterRunResult } from "./run/options.ts";
+import { type SimulateOptions, simulate } from "./simulate.ts";
+import { renderPage } from "./viewer/page.ts";
 
 /** Usually takes well under a minute. */
 const defaultAttempts = 100;

@@ -8,20 +8,20 @@ import {
   rule,
 } from "@octopii/common";
 import type { StateMachine } from "@octopii/core";
-import type { HistoryEvent } from "./linearizability/index.js";
-import { drawPlan } from "./plan/draw.js";
+import type { HistoryEvent } from "./linearizability/index.ts";
+import { drawPlan } from "./plan/draw.ts";
 import {
   type ChangeKind,
   causesDataLoss,
   type FaultKind,
   isMembershipChange,
-} from "./plan/kinds.js";
-import type { ClusterPlan } from "./plan/plan.js";
-import { swarmProfile } from "./plan/profile.js";
-import { runService } from "./run/cluster-run.js";
-import type { ClusterRunResult } from "./run/options.js";
-import type { RunRecord } from "./run/tracer.js";
-import type { Workload } from "./service/service.js";
+} from "./plan/kinds.ts";
+import type { ClusterPlan } from "./plan/plan.ts";
+import { swarmProfile } from "./plan/profile.ts";
+import { runService } from "./run/cluster-run.ts";
+import type { ClusterRunResult } from "./run/options.ts";
+import type { RunRecord } from "./run/tracer.ts";
+import type { Workload } from "./service/service.ts";
 
 /** Options of {@link simulate}. */
 export interface SimulateOptions<Input, Output> {

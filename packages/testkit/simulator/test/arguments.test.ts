@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkEvents, checkLinearizability, registerModel, simulate } from "../src/index.js";
+import { checkEvents, checkLinearizability, registerModel, simulate } from "../src/index.ts";
 
 /** Passes a value that the types forbid. */
 const wrong = (value: unknown): never => value as never;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { checkLinearizability } from "../src/linearizability/check.js";
+import { checkLinearizability } from "../src/linearizability/check.ts";
 
 it.each([
   ["step() returns a promise", { step: async () => null }, "step() must be synchronous"],

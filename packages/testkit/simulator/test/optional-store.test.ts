@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { repositoryRoot } from "../../../../tools/shared/root.js";
-import { listPublicPackages } from "../../../../tools/shared/workspace.js";
+import { repositoryRoot } from "../../../../tools/shared/root.ts";
+import { listPublicPackages } from "../../../../tools/shared/workspace.ts";
 
 /**
  * Lists the modules of `@octopii/store` that an entry point imports, directly or through other

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { drawPlan } from "../src/plan/draw.js";
-import type { ClusterPlan } from "../src/plan/plan.js";
-import { swarmProfile } from "../src/plan/profile.js";
-import { type Attempt, shrink } from "../src/plan/shrink.js";
+import { drawPlan } from "../src/plan/draw.ts";
+import type { ClusterPlan } from "../src/plan/plan.ts";
+import { swarmProfile } from "../src/plan/profile.ts";
+import { type Attempt, shrink } from "../src/plan/shrink.ts";
 
 const drawn = drawPlan(1, swarmProfile, {
   nodes: 5,

@@ -10,7 +10,7 @@ import {
   type StateMachine,
 } from "@octopii/core";
 import { expect, it } from "vitest";
-import { testStateMachine } from "../src/index.js";
+import { testStateMachine } from "../src/index.ts";
 
 const startedAt = Date.now();
 const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { runCluster } from "../../../../tools/sim/run-cluster.js";
-import { simulate } from "../src/index.js";
-import type { RunRecord } from "../src/run/tracer.js";
-import { buildLanes } from "../src/viewer/lanes.js";
+import { runCluster } from "../../../../tools/sim/run-cluster.ts";
+import { simulate } from "../src/index.ts";
+import type { RunRecord } from "../src/run/tracer.ts";
+import { buildLanes } from "../src/viewer/lanes.ts";
 
 const calm = { nodes: 3, operations: 20, faults: [], changes: [] };
 

@@ -1,7 +1,7 @@
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
 import { defineStateMachine, isCoreError, Rejection, type Replicated } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { simulate, testStateMachine } from "../src/index.js";
+import { simulate, testStateMachine } from "../src/index.ts";
 
 const { create, client } = defineStateMachine({
   name: "tickets",

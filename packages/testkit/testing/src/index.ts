@@ -4,24 +4,24 @@
  *
  * @packageDocumentation
  */
-export type { DiskOperation } from "./disk/faults.js";
-export { createMemoryFileSystem } from "./disk/memory-file-system.js";
-export { type DiskConfig, type DiskOptions, diskDefaults } from "./disk/options.js";
+export type { DiskOperation } from "./disk/faults.ts";
+export { createMemoryFileSystem } from "./disk/memory-file-system.ts";
+export { type DiskConfig, type DiskOptions, diskDefaults } from "./disk/options.ts";
 export type {
   DiskImage,
   PowerLossOptions,
   SimulatedDisk,
-} from "./disk/simulated-disk.js";
-export { isTestingError, TestingError } from "./errors.js";
-export { createManualTime, type ManualTime } from "./manual-time/manual-time.js";
-export { createMemoryNetwork, type MemoryNetwork } from "./memory-transport/memory-network.js";
-export { createMemoryTransport } from "./memory-transport/memory-transport.js";
-export type { MemoryTransportLimits } from "./memory-transport/options.js";
-export { DatagramSocket } from "./network/datagram-socket.js";
-export type { LinkOptions } from "./network/options.js";
-export type { NetworkFault } from "./network/simulated-network.js";
-export { createRandom, SeededRandom } from "./random/seeded-random.js";
-export type { SimulationOptions } from "./world/options.js";
-export { SimulatedProcess } from "./world/simulated-process.js";
-export type { TraceRecord } from "./world/trace.js";
-export { createSimulation, World } from "./world/world.js";
+} from "./disk/simulated-disk.ts";
+export { isTestingError, TestingError } from "./errors.ts";
+export { createManualTime, type ManualTime } from "./manual-time/manual-time.ts";
+export { createMemoryNetwork, type MemoryNetwork } from "./memory-transport/memory-network.ts";
+export { createMemoryTransport } from "./memory-transport/memory-transport.ts";
+export type { MemoryTransportLimits } from "./memory-transport/options.ts";
+export { DatagramSocket } from "./network/datagram-socket.ts";
+export type { LinkOptions } from "./network/options.ts";
+export type { NetworkFault } from "./network/simulated-network.ts";
+export { createRandom, SeededRandom } from "./random/seeded-random.ts";
+export type { SimulationOptions } from "./world/options.ts";
+export { SimulatedProcess } from "./world/simulated-process.ts";
+export type { TraceRecord } from "./world/trace.ts";
+export { createSimulation, World } from "./world/world.ts";

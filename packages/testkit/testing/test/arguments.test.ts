@@ -4,7 +4,7 @@ import {
   createMemoryNetwork,
   createRandom,
   createSimulation,
-} from "../src/index.js";
+} from "../src/index.ts";
 
 const world = () => createSimulation({ seed: 1 });
 

@@ -3,9 +3,9 @@ import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { Worker } from "node:worker_threads";
 import { describeCause, formatAddress, isObject } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
-import type { UdpSocket, UdpSocketOptions, UdpSockets } from "../dependencies.js";
-import { socketThreadProgram } from "./socket-thread-program.js";
-import { mapAddress, unmapAddress } from "./udp-socket.js";
+import type { UdpSocket, UdpSocketOptions, UdpSockets } from "../dependencies.ts";
+import { socketThreadProgram } from "./socket-thread-program.ts";
+import { mapAddress, unmapAddress } from "./udp-socket.ts";
 
 type Route = readonly [length: number, host: string, port: number];
 /**

@@ -1,5 +1,5 @@
-import type { EngineConnection } from "../dependencies.js";
-import { basePayloadBytes, fullDatagramBytes } from "../wire/packet.js";
+import type { EngineConnection } from "../dependencies.ts";
+import { basePayloadBytes, fullDatagramBytes } from "../wire/packet.ts";
 
 /** The range for the number of full base datagrams that precede an attempt with large ones. */
 const minBackoffDatagrams = 32;

@@ -1,7 +1,7 @@
 import { concatBytes } from "@octopii/common";
 import { SendQueue } from "@octopii/transport-common";
-import type { EngineConnection } from "../dependencies.js";
-import { decodeRenewal, encodeRenewal, type RenewalMessage } from "../wire/renewal.js";
+import type { EngineConnection } from "../dependencies.ts";
+import { decodeRenewal, encodeRenewal, type RenewalMessage } from "../wire/renewal.ts";
 
 /** The last stream that the engine's limit allows. No application's stream gets that far. */
 const firstRenewalSequence = 2 ** 30 - 2;

@@ -1,5 +1,5 @@
 import { BaseStream, type StreamError, type StreamOwner } from "@octopii/transport-common";
-import { abortMark, encodePreamble, endMark } from "../wire/preamble.js";
+import { abortMark, encodePreamble, endMark } from "../wire/preamble.ts";
 
 /** The operations that a QUIC stream calls on its connection. */
 export interface QuicStreamOwner extends StreamOwner {

@@ -1,4 +1,4 @@
-import { allocateShared } from "../io/shared-chunk.js";
+import { allocateShared } from "../io/shared-chunk.ts";
 
 const chunkBytes = 64 * 1024;
 /** The minimum space for one read, so that a burst is returned in few pieces. */

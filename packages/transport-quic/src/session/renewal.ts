@@ -1,8 +1,8 @@
 import type { Clock } from "@octopii/interfaces";
-import type { EngineConnection } from "../dependencies.js";
-import { basePayloadBytes } from "../wire/packet.js";
-import type { RenewalMessage } from "../wire/renewal.js";
-import { Generation } from "./generation.js";
+import type { EngineConnection } from "../dependencies.ts";
+import { basePayloadBytes } from "../wire/packet.ts";
+import type { RenewalMessage } from "../wire/renewal.ts";
+import { Generation } from "./generation.ts";
 
 /** What a connection needs to replace its keys. */
 export interface RenewalSettings {

@@ -3,11 +3,11 @@ import {
   type EngineStats,
   engineGone,
   engineNone,
-} from "../dependencies.js";
-import { getLastDestinationByte } from "../wire/packet.js";
-import { renewalProtocol } from "../wire/renewal.js";
-import { Generation } from "./generation.js";
-import { Renewal, type RenewalSettings } from "./renewal.js";
+} from "../dependencies.ts";
+import { getLastDestinationByte } from "../wire/packet.ts";
+import { renewalProtocol } from "../wire/renewal.ts";
+import { Generation } from "./generation.ts";
+import { Renewal, type RenewalSettings } from "./renewal.ts";
 
 /**
  * An engine connection that replaces its keys before they reach their packet limit.

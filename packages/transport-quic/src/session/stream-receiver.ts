@@ -1,13 +1,13 @@
 import { concatBytes } from "@octopii/common";
 import { transportCodes } from "@octopii/transport-common";
-import { engineNone } from "../dependencies.js";
-import { ControlDecoder, type ControlMessage } from "../wire/control.js";
-import { abortMark, decodePreamble, endMark, maxPreambleBytes } from "../wire/preamble.js";
-import type { QuicStream } from "./quic-stream.js";
-import { ReceiveBuffer } from "./receive-buffer.js";
-import type { RenewingEngine } from "./renewing-engine.js";
-import type { StreamSender } from "./stream-sender.js";
-import type { PeerAbort, StreamTable } from "./stream-table.js";
+import { engineNone } from "../dependencies.ts";
+import { ControlDecoder, type ControlMessage } from "../wire/control.ts";
+import { abortMark, decodePreamble, endMark, maxPreambleBytes } from "../wire/preamble.ts";
+import type { QuicStream } from "./quic-stream.ts";
+import { ReceiveBuffer } from "./receive-buffer.ts";
+import type { RenewingEngine } from "./renewing-engine.ts";
+import type { StreamSender } from "./stream-sender.ts";
+import type { PeerAbort, StreamTable } from "./stream-table.ts";
 
 /** The operations that the receiver calls on its connection. */
 export interface ReceiverOwner {

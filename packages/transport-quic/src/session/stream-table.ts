@@ -1,5 +1,5 @@
 import { BaseStreamTable, getStreamKind, type StreamKind } from "@octopii/transport-common";
-import type { QuicStream } from "./quic-stream.js";
+import type { QuicStream } from "./quic-stream.ts";
 
 /** The codes of the peer's stop and reset messages for one stream. */
 export interface PeerAbort {

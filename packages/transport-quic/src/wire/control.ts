@@ -1,5 +1,5 @@
 import { concatBytes } from "@octopii/common";
-import { encodeMessage, maxVarintBytes, Reader } from "./bytes.js";
+import { encodeMessage, maxVarintBytes, Reader } from "./bytes.ts";
 
 /**
  * The first byte of the control stream, which is each side's first unidirectional stream. Messages

@@ -1,5 +1,5 @@
 import { readU32 } from "@octopii/common";
-import { Reader } from "./bytes.js";
+import { Reader } from "./bytes.ts";
 
 /**
  * The length of all local connection IDs. It is fixed because a short header does not include it

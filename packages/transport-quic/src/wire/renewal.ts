@@ -1,5 +1,5 @@
 import { concatBytes } from "@octopii/common";
-import { encodeMessage, Reader } from "./bytes.js";
+import { encodeMessage, Reader } from "./bytes.ts";
 
 /** The ALPN name of a peer that can renew a connection. It otherwise speaks `octopii/1`. */
 export const renewalProtocol = "octopii/2";

@@ -1,7 +1,7 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { concatBytes } from "@octopii/common";
-import { Reader } from "./bytes.js";
-import { maxConnectionIdBytes } from "./packet.js";
+import { Reader } from "./bytes.ts";
+import { maxConnectionIdBytes } from "./packet.ts";
 
 const tokenVersion = 1;
 const expiryBytes = 6;

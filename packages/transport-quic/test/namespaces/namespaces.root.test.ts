@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, it } from "vitest";
-import { createCluster, getNodeOptions, until } from "../support.js";
+import { createCluster, getNodeOptions, until } from "../support.ts";
 
 const script = fileURLToPath(new URL("./peer.ts", import.meta.url));
 const [near, far] = [`octopii-${process.pid}-a`, `octopii-${process.pid}-b`];

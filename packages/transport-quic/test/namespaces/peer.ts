@@ -2,7 +2,7 @@
 // Arguments: `listen` or `dial`, the address, and a JSON file with the credentials.
 import { readFileSync } from "node:fs";
 import type { Connection, TlsCredentials } from "@octopii/interfaces";
-import { createQuicTransport } from "../../src/index.js";
+import { createQuicTransport } from "../../src/index.ts";
 
 const [, , role = "", address = "", file = ""] = process.argv;
 const credentials = JSON.parse(readFileSync(file, "utf8")) as TlsCredentials;

@@ -7,11 +7,11 @@ import {
   testTransport,
 } from "@octopii/testing/transport-conformance";
 import { describe, expect, it } from "vitest";
-import { preparePeers } from "../../../internal/transport-common/test/support/peer-factory.js";
-import { createQuicTransport, type QuicTransportOptions } from "../../src/index.js";
-import { createCluster, getNodeOptions } from "../support.js";
-import { fakeEngine } from "./fake-engine.js";
-import { simulatedSockets } from "./simulated-sockets.js";
+import { preparePeers } from "../../../internal/transport-common/test/support/peer-factory.ts";
+import { createQuicTransport, type QuicTransportOptions } from "../../src/index.ts";
+import { createCluster, getNodeOptions } from "../support.ts";
+import { fakeEngine } from "./fake-engine.ts";
+import { simulatedSockets } from "./simulated-sockets.ts";
 
 const cluster = await createCluster("simulated");
 const options = await Promise.all([1, 2, 3].map((id) => getNodeOptions(cluster, id)));

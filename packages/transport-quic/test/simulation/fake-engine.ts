@@ -8,8 +8,8 @@ import {
   type EngineStats,
   engineNone,
   type QuicEngine,
-} from "../../src/dependencies.js";
-import { isLongHeader, minInitialDatagramBytes, parseLongHeader } from "../../src/wire/packet.js";
+} from "../../src/dependencies.ts";
+import { isLongHeader, minInitialDatagramBytes, parseLongHeader } from "../../src/wire/packet.ts";
 import {
   type FakeFrame,
   readBody,
@@ -17,7 +17,7 @@ import {
   writeInitial,
   writeRetry,
   writeShort,
-} from "./fake-packet.js";
+} from "./fake-packet.ts";
 
 const chunkBytes = 1_000;
 /** The most unacknowledged packets in flight. */

@@ -1,4 +1,4 @@
-import { connectionIdBytes, isLongHeader, parseLongHeader } from "../../src/wire/packet.js";
+import { connectionIdBytes, isLongHeader, parseLongHeader } from "../../src/wire/packet.ts";
 
 /** A packet of the fake engine: a QUIC version 1 header with a custom body. */
 export interface FakePacket {

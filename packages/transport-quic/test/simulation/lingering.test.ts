@@ -1,10 +1,10 @@
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import type { UdpSockets } from "../../src/dependencies.js";
-import { createQuicTransport } from "../../src/index.js";
-import { createCluster, getNodeOptions } from "../support.js";
-import { fakeEngine } from "./fake-engine.js";
-import { simulatedSockets } from "./simulated-sockets.js";
+import type { UdpSockets } from "../../src/dependencies.ts";
+import { createQuicTransport } from "../../src/index.ts";
+import { createCluster, getNodeOptions } from "../support.ts";
+import { fakeEngine } from "./fake-engine.ts";
+import { simulatedSockets } from "./simulated-sockets.ts";
 
 const cluster = await createCluster("lingering");
 const options = await Promise.all([1, 2].map((id) => getNodeOptions(cluster, id)));

@@ -1,10 +1,10 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import { createSimulation, type World } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
-import { createQuicTransport, type QuicTransportDependencies } from "../../src/quic-transport.js";
-import { createCluster, getNodeOptions } from "../support.js";
-import { fakeEngine } from "./fake-engine.js";
-import { simulatedSockets } from "./simulated-sockets.js";
+import { createQuicTransport, type QuicTransportDependencies } from "../../src/quic-transport.ts";
+import { createCluster, getNodeOptions } from "../support.ts";
+import { fakeEngine } from "./fake-engine.ts";
+import { simulatedSockets } from "./simulated-sockets.ts";
 
 const cluster = await createCluster("silence");
 const options = await getNodeOptions(cluster, 1);

@@ -1,5 +1,5 @@
 import type { DatagramSocket } from "@octopii/testing";
-import type { UdpSocket, UdpSocketOptions, UdpSockets } from "../../src/dependencies.js";
+import type { UdpSocket, UdpSocketOptions, UdpSockets } from "../../src/dependencies.ts";
 
 const prefixBytes = 4;
 const firstFreePort = 49_152;

@@ -1,7 +1,7 @@
 import { createManualTime } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
-import { LocalLinks } from "../../src/io/local-links.js";
-import { DatagramSizer } from "../../src/session/datagram-sizer.js";
+import { LocalLinks } from "../../src/io/local-links.ts";
+import { DatagramSizer } from "../../src/session/datagram-sizer.ts";
 
 /** Sends 100,000 full datagrams in bursts of 10, and returns how many were large. */
 function countLarge(lostPerBurst: number, hasTimer: (burst: number) => boolean): number {

@@ -1,8 +1,8 @@
 import { formatAddress } from "@octopii/common";
 import { parseSocketAddress } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { createQuicTransport, type QuicTransportOptions } from "../../src/index.js";
-import { quicTransportDefaults, resolveQuicTransportOptions } from "../../src/options.js";
+import { createQuicTransport, type QuicTransportOptions } from "../../src/index.ts";
+import { quicTransportDefaults, resolveQuicTransportOptions } from "../../src/options.ts";
 
 const required: QuicTransportOptions = {
   credentials: { certificate: "c", privateKey: "k", authorities: "a" },

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { ReceiveBuffer } from "../../src/session/receive-buffer.js";
+import { ReceiveBuffer } from "../../src/session/receive-buffer.ts";
 
 it("keeps other chunks intact when one is transferred to another thread", () => {
   const buffer = new ReceiveBuffer();

@@ -1,14 +1,14 @@
 import { createDialError, transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import type { EngineConnection, EngineError } from "../../src/dependencies.js";
-import { ClosedConnections } from "../../src/session/closed-connections.js";
-import { getEngineClose } from "../../src/session/quic-connection.js";
-import { QuicStream, type QuicStreamOwner } from "../../src/session/quic-stream.js";
-import { ReceiveBuffer } from "../../src/session/receive-buffer.js";
-import type { RenewingEngine } from "../../src/session/renewing-engine.js";
-import { StreamReceiver } from "../../src/session/stream-receiver.js";
-import { StreamSender } from "../../src/session/stream-sender.js";
-import { StreamTable } from "../../src/session/stream-table.js";
+import type { EngineConnection, EngineError } from "../../src/dependencies.ts";
+import { ClosedConnections } from "../../src/session/closed-connections.ts";
+import { getEngineClose } from "../../src/session/quic-connection.ts";
+import { QuicStream, type QuicStreamOwner } from "../../src/session/quic-stream.ts";
+import { ReceiveBuffer } from "../../src/session/receive-buffer.ts";
+import type { RenewingEngine } from "../../src/session/renewing-engine.ts";
+import { StreamReceiver } from "../../src/session/stream-receiver.ts";
+import { StreamSender } from "../../src/session/stream-sender.ts";
+import { StreamTable } from "../../src/session/stream-table.ts";
 
 describe("a failed handshake", () => {
   const ended = (errors: { peer?: EngineError; local?: EngineError }): unknown => {

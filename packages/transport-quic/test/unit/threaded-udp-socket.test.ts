@@ -3,9 +3,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import type { Logger } from "@octopii/interfaces";
 import { expect, it, onTestFinished, vi } from "vitest";
-import type { UdpSocket, UdpSocketOptions } from "../../src/dependencies.js";
-import { createThreadedUdpSockets } from "../../src/io/threaded-udp-socket.js";
-import { nodeUdpSockets } from "../../src/io/udp-socket.js";
+import type { UdpSocket, UdpSocketOptions } from "../../src/dependencies.ts";
+import { createThreadedUdpSockets } from "../../src/io/threaded-udp-socket.ts";
+import { nodeUdpSockets } from "../../src/io/udp-socket.ts";
 
 const logError = vi.fn();
 const logger = { error: logError } as Partial<Logger> as Logger;

@@ -1,7 +1,7 @@
 import { Socket } from "node:dgram";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import type { UdpSocket } from "../../src/dependencies.js";
-import { nodeUdpSockets } from "../../src/io/udp-socket.js";
+import type { UdpSocket } from "../../src/dependencies.ts";
+import { nodeUdpSockets } from "../../src/io/udp-socket.ts";
 
 const datagramBytes = 1_200;
 const open: UdpSocket[] = [];

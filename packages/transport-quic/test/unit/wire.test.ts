@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { maxVarintBytes, Reader, writeVarint } from "../../src/wire/bytes.js";
+import { maxVarintBytes, Reader, writeVarint } from "../../src/wire/bytes.ts";
 import {
   ControlDecoder,
   type ControlMessage,
   controlVersion,
   encodeControl,
-} from "../../src/wire/control.js";
+} from "../../src/wire/control.ts";
 import {
   connectionIdBytes,
   connectionKey,
@@ -14,10 +14,10 @@ import {
   encodeVersionNegotiation,
   isLongHeader,
   parseLongHeader,
-} from "../../src/wire/packet.js";
-import { decodePreamble, encodePreamble } from "../../src/wire/preamble.js";
-import { RetryTokens } from "../../src/wire/retry-token.js";
-import { resetFillerBytes, StatelessResets } from "../../src/wire/stateless-reset.js";
+} from "../../src/wire/packet.ts";
+import { decodePreamble, encodePreamble } from "../../src/wire/preamble.ts";
+import { RetryTokens } from "../../src/wire/retry-token.ts";
+import { resetFillerBytes, StatelessResets } from "../../src/wire/stateless-reset.ts";
 
 const safeInteger = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const bytes = (minLength: number, maxLength: number) => fc.uint8Array({ minLength, maxLength });

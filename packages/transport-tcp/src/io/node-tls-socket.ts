@@ -3,7 +3,7 @@ import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import { markAsUntransferable } from "node:worker_threads";
 import { formatAddress, freeBuffer, freeBytes, minFreedBytes } from "@octopii/common";
 import type { RawSocket } from "@octopii/system";
-import type { TlsFailure, TlsSocket } from "../dependencies.js";
+import type { TlsFailure, TlsSocket } from "../dependencies.ts";
 
 /** The most writes in flight: one in the kernel and a few queued behind it. */
 const maxWrites = 4;

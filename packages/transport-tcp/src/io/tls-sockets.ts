@@ -28,9 +28,9 @@ import type {
   TlsSettings,
   TlsSocket,
   TlsSockets,
-} from "../dependencies.js";
-import { DuplexSocket } from "./duplex-socket.js";
-import { getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
+} from "../dependencies.ts";
+import { DuplexSocket } from "./duplex-socket.ts";
+import { getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.ts";
 
 /**
  * The handshake timeout of Node.js. It is the maximum of `handshakeTimeoutMs`, so ours fires first.

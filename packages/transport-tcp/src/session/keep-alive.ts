@@ -1,6 +1,6 @@
 import type { Timer } from "@octopii/interfaces";
 import type { TransportContext } from "@octopii/transport-common";
-import { encodePing } from "../wire/frame.js";
+import { encodePing } from "../wire/frame.ts";
 
 /** The operations that {@link KeepAlive} calls on its connection. */
 export interface KeepAliveOwner {

@@ -15,11 +15,11 @@ import {
   transportCodes,
   truncateReason,
 } from "@octopii/transport-common";
-import type { TlsFailure, TlsSocket } from "../dependencies.js";
-import type { TcpTransportConfig } from "../options.js";
-import { encodeClose, encodeHello, encodePong, frameFormat, type Hello } from "../wire/frame.js";
-import { FrameReader, type FrameReaderOwner } from "../wire/frame-reader.js";
-import { KeepAlive } from "./keep-alive.js";
+import type { TlsFailure, TlsSocket } from "../dependencies.ts";
+import type { TcpTransportConfig } from "../options.ts";
+import { encodeClose, encodeHello, encodePong, frameFormat, type Hello } from "../wire/frame.ts";
+import { FrameReader, type FrameReaderOwner } from "../wire/frame-reader.ts";
+import { KeepAlive } from "./keep-alive.ts";
 
 /** The operations that a connection calls on its transport. */
 export interface TcpConnectionOwner extends ConnectionOwner<TcpTransportConfig> {

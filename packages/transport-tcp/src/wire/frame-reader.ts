@@ -7,7 +7,7 @@ import {
   helloVersion,
   maxControlPayloadBytes,
   readUnsigned,
-} from "./frame.js";
+} from "./frame.ts";
 
 /**
  * Receives the frames of streams and of flow control. `dataBegins` gets the header of a data frame,

@@ -6,11 +6,11 @@ import {
   testTransport,
 } from "@octopii/testing/transport-conformance";
 import { describe, expect, it } from "vitest";
-import { preparePeers } from "../../../internal/transport-common/test/support/peer-factory.js";
-import { resolveTcpTransportOptions, type TcpTransportOptions } from "../../src/options.js";
-import { TcpTransport } from "../../src/tcp-transport.js";
-import { createCluster, getNodeOptions } from "../support.js";
-import { type Conditions, SimulatedTls } from "./simulated-tls.js";
+import { preparePeers } from "../../../internal/transport-common/test/support/peer-factory.ts";
+import { resolveTcpTransportOptions, type TcpTransportOptions } from "../../src/options.ts";
+import { TcpTransport } from "../../src/tcp-transport.ts";
+import { createCluster, getNodeOptions } from "../support.ts";
+import { type Conditions, SimulatedTls } from "./simulated-tls.ts";
 
 const cluster = await createCluster("simulated");
 const options = await Promise.all([1, 2, 3].map((id) => getNodeOptions(cluster, id)));

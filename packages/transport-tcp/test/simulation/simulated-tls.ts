@@ -9,7 +9,7 @@ import type {
   TlsServer,
   TlsSocket,
   TlsSockets,
-} from "../../src/dependencies.js";
+} from "../../src/dependencies.ts";
 
 /** The behavior of a lossless simulated network. */
 export interface Conditions {

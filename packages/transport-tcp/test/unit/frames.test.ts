@@ -10,12 +10,12 @@ import {
   frameFormat,
   frameHeaderBytes,
   frameTypes,
-} from "../../src/wire/frame.js";
+} from "../../src/wire/frame.ts";
 import {
   type FrameHandler,
   FrameReader,
   type FrameReaderOwner,
-} from "../../src/wire/frame-reader.js";
+} from "../../src/wire/frame-reader.ts";
 
 /** Records the frames that it receives, joining the parts of each data frame. */
 function recorder(): FrameHandler & FrameReaderOwner & { readonly seen: unknown[] } {

@@ -1,7 +1,7 @@
 import { createSimulation } from "@octopii/testing";
 import type { TransportContext } from "@octopii/transport-common";
 import { expect, it, vi } from "vitest";
-import { KeepAlive } from "../../src/session/keep-alive.js";
+import { KeepAlive } from "../../src/session/keep-alive.ts";
 
 it.each([
   [10, 9_000, 12_000],

@@ -1,5 +1,5 @@
 import { onAbort } from "@octopii/common";
-import type { WalrusEntry } from "../types.js";
+import type { WalrusEntry } from "../types.ts";
 
 type CursorResult = IteratorResult<WalrusEntry, undefined>;
 

@@ -1,6 +1,6 @@
-import { setUint64 } from "./bytes.js";
-import { FrameKind, frameHeaderBytes, frameMagic } from "./format.js";
-import type { Hasher } from "./hasher.js";
+import { setUint64 } from "./bytes.ts";
+import { FrameKind, frameHeaderBytes, frameMagic } from "./format.ts";
+import type { Hasher } from "./hasher.ts";
 
 /*
  * Frame header: u32 magic, u8 kind, u24 weighted fill, u32 record count, u32 body length, u32

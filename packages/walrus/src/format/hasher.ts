@@ -1,5 +1,5 @@
 import { toDataView } from "@octopii/common";
-import { openXxhash, type RunningXxhash, stateBytes, type Xxhash } from "../io/xxhash.js";
+import { openXxhash, type RunningXxhash, stateBytes, type Xxhash } from "../io/xxhash.ts";
 
 /**
  * Input is hashed in slices of this size, which stay in the CPU cache between copying and hashing.

@@ -1,8 +1,8 @@
 import { toDataView } from "@octopii/common";
-import { corruptionError, unsupportedVersionError } from "../errors.js";
-import { getUint64, setUint64, startsWith } from "./bytes.js";
-import { formatVersion, logIdBytes, markerBytes, shutdownMarkerMagic } from "./format.js";
-import type { Hasher } from "./hasher.js";
+import { corruptionError, unsupportedVersionError } from "../errors.ts";
+import { getUint64, setUint64, startsWith } from "./bytes.ts";
+import { formatVersion, logIdBytes, markerBytes, shutdownMarkerMagic } from "./format.ts";
+import type { Hasher } from "./hasher.ts";
 
 /*
  * Marker file: magic (8), u16 format version, 6 zero bytes, body (40), u64 checksum of the

@@ -1,13 +1,13 @@
 import { toDataView } from "@octopii/common";
-import { getUint64, setUint64 } from "./bytes.js";
+import { getUint64, setUint64 } from "./bytes.ts";
 import {
   ackPayloadPrefixBytes,
   maxNameBytes,
   RecordType,
   recordHeaderBytes,
   topicPayloadPrefixBytes,
-} from "./format.js";
-import type { Hasher, HashStream } from "./hasher.js";
+} from "./format.ts";
+import type { Hasher, HashStream } from "./hasher.ts";
 
 /*
  * Record: u32 payload length, u8 type, u24 topic ID, u56 index, u8 flags (0), u64

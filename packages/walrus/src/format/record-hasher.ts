@@ -1,6 +1,6 @@
 import { toDataView } from "@octopii/common";
-import { type Hasher, scratchAt, scratchBytes } from "./hasher.js";
-import { checksumAt, verifyRecord } from "./record-codec.js";
+import { type Hasher, scratchAt, scratchBytes } from "./hasher.ts";
+import { checksumAt, verifyRecord } from "./record-codec.ts";
 
 const noBytes = new Uint8Array(0);
 /** A record of at least this size is copied to the scratch buffer without its neighbors. */

@@ -1,7 +1,7 @@
 import { toDataView } from "@octopii/common";
-import { getUint64, setUint64 } from "./bytes.js";
-import { formatVersion, maxRunEntries, trailerBytes, trailerMagic } from "./format.js";
-import type { Hasher } from "./hasher.js";
+import { getUint64, setUint64 } from "./bytes.ts";
+import { formatVersion, maxRunEntries, trailerBytes, trailerMagic } from "./format.ts";
+import type { Hasher } from "./hasher.ts";
 
 /*
  * A sealed segment ends with a seal frame and a trailer. The frame has one record for each run of

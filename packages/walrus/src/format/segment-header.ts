@@ -1,14 +1,14 @@
 import { toDataView } from "@octopii/common";
-import { corruptionError, unsupportedVersionError } from "../errors.js";
-import { getUint64, setUint64, startsWith } from "./bytes.js";
+import { corruptionError, unsupportedVersionError } from "../errors.ts";
+import { getUint64, setUint64, startsWith } from "./bytes.ts";
 import {
   ackFormatVersion,
   formatVersion,
   logIdBytes,
   segmentHeaderBytes,
   segmentMagic,
-} from "./format.js";
-import type { Hasher } from "./hasher.js";
+} from "./format.ts";
+import type { Hasher } from "./hasher.ts";
 
 /*
  * Segment header: magic (8), u16 format version, u16 zero, u32 features, u64 segment number, log ID

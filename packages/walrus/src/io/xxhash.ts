@@ -49,7 +49,7 @@ export async function openXxhash(memoryBytes: number): Promise<Xxhash> {
 
 async function readWasmFile(): Promise<Uint8Array | null> {
   try {
-    const { findWasmFile } = await import("./find-wasm-file.js");
+    const { findWasmFile } = await import("./find-wasm-file.ts");
     return await readFile(findWasmFile());
   } catch {
     return null;

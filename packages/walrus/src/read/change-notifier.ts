@@ -1,4 +1,4 @@
-import type { LogState } from "../state/log-state.js";
+import type { LogState } from "../state/log-state.ts";
 
 /** Maps each waiter's wake function to its condition. */
 type Waiters = Map<() => void, () => boolean>;

@@ -1,11 +1,11 @@
 import { toDataView } from "@octopii/common";
-import { corruptionError } from "../errors.js";
-import { RecordType, recordHeaderBytes } from "../format/format.js";
-import type { Hasher } from "../format/hasher.js";
-import { recordIndex, recordLength, recordType, verifyRecord } from "../format/record-codec.js";
-import { decodeLocations } from "../format/segment-footer.js";
-import type { EntryTable } from "../state/entry-table.js";
-import type { SegmentFiles } from "./segment-files.js";
+import { corruptionError } from "../errors.ts";
+import { RecordType, recordHeaderBytes } from "../format/format.ts";
+import type { Hasher } from "../format/hasher.ts";
+import { recordIndex, recordLength, recordType, verifyRecord } from "../format/record-codec.ts";
+import { decodeLocations } from "../format/segment-footer.ts";
+import type { EntryTable } from "../state/entry-table.ts";
+import type { SegmentFiles } from "./segment-files.ts";
 
 /** A location is a u32 record offset and a u32 payload length. */
 const bytesPerEntry = 8;

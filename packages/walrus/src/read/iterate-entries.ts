@@ -1,10 +1,10 @@
 import { checkOptions } from "@octopii/common";
-import { truncatedError } from "../errors.js";
-import type { BoundTopic } from "../log-context.js";
-import { readRules } from "../options.js";
-import type { TruncationLink } from "../state/topic-index.js";
-import type { ReadOptions, WalrusEntry } from "../types.js";
-import { batchLimits } from "./log-reader.js";
+import { truncatedError } from "../errors.ts";
+import type { BoundTopic } from "../log-context.ts";
+import { readRules } from "../options.ts";
+import type { TruncationLink } from "../state/topic-index.ts";
+import type { ReadOptions, WalrusEntry } from "../types.ts";
+import { batchLimits } from "./log-reader.ts";
 
 /**
  * Implements `Walrus.entries`. Like a tail, it discards read-ahead entries that a back truncation

@@ -1,7 +1,7 @@
 import type { File, FileSystem } from "@octopii/interfaces";
-import { asWalrusError } from "../errors.js";
-import { readExactly } from "../files.js";
-import { segmentPath } from "../format/format.js";
+import { asWalrusError } from "../errors.ts";
+import { readExactly } from "../files.ts";
+import { segmentPath } from "../format/format.ts";
 
 /** How many idle segment files stay open. */
 const idleFiles = 16;

@@ -1,4 +1,4 @@
-import { recordHeaderBytes } from "../format/format.js";
+import { recordHeaderBytes } from "../format/format.ts";
 
 /** The largest gap between two records that one file read covers. */
 const gapBytes = 16 * 1024;

@@ -1,11 +1,11 @@
 import { getErrorCode } from "@octopii/common";
-import { ioError, isWalrusError } from "../errors.js";
-import { frameHeaderBytes, segmentName, temporarySuffix } from "../format/format.js";
-import type { LogState } from "../state/log-state.js";
-import type { Segment, SegmentTable } from "../state/segment-table.js";
-import { isOutOfDescriptors, removeIfExists } from "../write/atomic-file.js";
-import type { LogWriter } from "../write/log-writer.js";
-import { type Rewriter, type RewriterDependencies, stepBytes } from "./rewriter.js";
+import { ioError, isWalrusError } from "../errors.ts";
+import { frameHeaderBytes, segmentName, temporarySuffix } from "../format/format.ts";
+import type { LogState } from "../state/log-state.ts";
+import type { Segment, SegmentTable } from "../state/segment-table.ts";
+import { isOutOfDescriptors, removeIfExists } from "../write/atomic-file.ts";
+import type { LogWriter } from "../write/log-writer.ts";
+import { type Rewriter, type RewriterDependencies, stepBytes } from "./rewriter.ts";
 
 /**
  * The fraction of dead bytes at which the live entries of the oldest segment are rewritten to the

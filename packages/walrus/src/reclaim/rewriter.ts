@@ -1,9 +1,9 @@
-import { frameHeaderBytes, recordHeaderBytes } from "../format/format.js";
-import type { LogContext } from "../log-context.js";
-import type { TopicIndex } from "../state/topic-index.js";
-import type { WalrusEntry } from "../types.js";
-import type { AppendAdmission } from "../write/append-admission.js";
-import type { DiskBudget } from "../write/disk-budget.js";
+import { frameHeaderBytes, recordHeaderBytes } from "../format/format.ts";
+import type { LogContext } from "../log-context.ts";
+import type { TopicIndex } from "../state/topic-index.ts";
+import type { WalrusEntry } from "../types.ts";
+import type { AppendAdmission } from "../write/append-admission.ts";
+import type { DiskBudget } from "../write/disk-budget.ts";
 
 /** How much one step reads and writes, over all topics. Small enough not to delay appends. */
 export const stepBytes: number = 1024 * 1024;

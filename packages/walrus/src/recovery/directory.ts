@@ -6,7 +6,7 @@ import {
   objectOrEmpty,
 } from "@octopii/common";
 import type { FileLock, FileSystem } from "@octopii/interfaces";
-import { ioError, isWalrusError, WalrusError } from "../errors.js";
+import { ioError, isWalrusError, WalrusError } from "../errors.ts";
 import {
   isTemporaryName,
   pendingRepairName,
@@ -16,8 +16,8 @@ import {
   shutdownMarkerName,
   temporarySuffix,
   unacceptedLossName,
-} from "../format/format.js";
-import { type Hasher, openHasher } from "../format/hasher.js";
+} from "../format/format.ts";
+import { type Hasher, openHasher } from "../format/hasher.ts";
 
 /** The files of a log in its directory. */
 interface DirectoryContents {

@@ -7,9 +7,9 @@ import {
   isCursorType,
   RecordType,
   recordHeaderBytes,
-} from "../format/format.js";
-import { type FrameHeader, isFrameKind, readFrameHeader } from "../format/frame-codec.js";
-import type { Hasher, HashStream } from "../format/hasher.js";
+} from "../format/format.ts";
+import { type FrameHeader, isFrameKind, readFrameHeader } from "../format/frame-codec.ts";
+import type { Hasher, HashStream } from "../format/hasher.ts";
 import {
   decodeCursorRecord,
   decodeTopicRecord,
@@ -20,10 +20,10 @@ import {
   recordType,
   startVerifying,
   storedChecksum,
-} from "../format/record-codec.js";
-import { RecordHasher } from "../format/record-hasher.js";
-import type { FrameRecords } from "../write/frame-records.js";
-import type { ScanWindow } from "./scan-window.js";
+} from "../format/record-codec.ts";
+import { RecordHasher } from "../format/record-hasher.ts";
+import type { FrameRecords } from "../write/frame-records.ts";
+import type { ScanWindow } from "./scan-window.ts";
 
 /** Records up to this length are verified within the window, longer ones in chunks. */
 const maxShortRecordBytes = 64 * 1024;

@@ -1,9 +1,9 @@
 import type { FileSystem, Logger } from "@octopii/interfaces";
-import { asWalrusError, corruptionError } from "../errors.js";
-import { copyBytes, writeAndSync } from "../files.js";
-import { segmentHeaderBytes, temporarySuffix } from "../format/format.js";
-import type { LogDirectory } from "./directory.js";
-import { type RecoveredLog, recover } from "./recovery.js";
+import { asWalrusError, corruptionError } from "../errors.ts";
+import { copyBytes, writeAndSync } from "../files.ts";
+import { segmentHeaderBytes, temporarySuffix } from "../format/format.ts";
+import type { LogDirectory } from "./directory.ts";
+import { type RecoveredLog, recover } from "./recovery.ts";
 
 const tailTruncatedWarning = "Truncated a torn write at the end of the WAL";
 

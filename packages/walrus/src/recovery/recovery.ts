@@ -1,16 +1,16 @@
-import { corruptionError, missingFileError } from "../errors.js";
-import { readBytes, withFile } from "../files.js";
-import { isSame } from "../format/bytes.js";
-import { markerBytes, segmentName, segmentPath, shutdownMarkerName } from "../format/format.js";
-import { type CleanShutdownMarker, decodeCleanShutdownMarker } from "../format/marker.js";
-import { segmentSeed } from "../format/segment-header.js";
-import { LogState } from "../state/log-state.js";
-import { FrameRecords } from "../write/frame-records.js";
-import type { LogDirectory } from "./directory.js";
-import { FrameScanner } from "./frame-scanner.js";
-import { type BytePatch, ScanWindow, windowBytes } from "./scan-window.js";
-import { loadSegmentMetadata, readHeader, type SegmentMetadata } from "./segment-metadata.js";
-import { type LogEnd, SegmentScan } from "./segment-scan.js";
+import { corruptionError, missingFileError } from "../errors.ts";
+import { readBytes, withFile } from "../files.ts";
+import { isSame } from "../format/bytes.ts";
+import { markerBytes, segmentName, segmentPath, shutdownMarkerName } from "../format/format.ts";
+import { type CleanShutdownMarker, decodeCleanShutdownMarker } from "../format/marker.ts";
+import { segmentSeed } from "../format/segment-header.ts";
+import { LogState } from "../state/log-state.ts";
+import { FrameRecords } from "../write/frame-records.ts";
+import type { LogDirectory } from "./directory.ts";
+import { FrameScanner } from "./frame-scanner.ts";
+import { type BytePatch, ScanWindow, windowBytes } from "./scan-window.ts";
+import { loadSegmentMetadata, readHeader, type SegmentMetadata } from "./segment-metadata.ts";
+import { type LogEnd, SegmentScan } from "./segment-scan.ts";
 
 /** How many sealed segments have their metadata read concurrently. */
 const metadataConcurrency = 8;

@@ -1,24 +1,24 @@
 import { toDataView } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
-import { corruptionError } from "../errors.js";
-import { readBytes, withFile } from "../files.js";
+import { corruptionError } from "../errors.ts";
+import { readBytes, withFile } from "../files.ts";
 import {
   maxSegmentBytes,
   RecordType,
   recordHeaderBytes,
   segmentHeaderBytes,
   trailerBytes,
-} from "../format/format.js";
-import type { Hasher } from "../format/hasher.js";
-import { recordLength, recordType, verifyRecord } from "../format/record-codec.js";
+} from "../format/format.ts";
+import type { Hasher } from "../format/hasher.ts";
+import { recordLength, recordType, verifyRecord } from "../format/record-codec.ts";
 import {
   decodeDirectory,
   decodeTrailer,
   type RunEntry,
   type Trailer,
-} from "../format/segment-footer.js";
-import { decodeSegmentHeader, type SegmentHeader, segmentSeed } from "../format/segment-header.js";
-import type { LogDirectory } from "./directory.js";
+} from "../format/segment-footer.ts";
+import { decodeSegmentHeader, type SegmentHeader, segmentSeed } from "../format/segment-header.ts";
+import type { LogDirectory } from "./directory.ts";
 
 /** How much of a segment's end is read at once. Enough for a directory of a few hundred runs. */
 const tailBytes = 16 * 1024;

@@ -1,11 +1,11 @@
-import { corruptionError } from "../errors.js";
-import { FrameKind, segmentHeaderBytes, segmentName, trailerBytes } from "../format/format.js";
-import type { FrameHeader } from "../format/frame-codec.js";
-import type { Inconsistency } from "../state/log-state.js";
-import type { FrameRecords } from "../write/frame-records.js";
-import type { FrameScanner, ScannedFrame } from "./frame-scanner.js";
-import type { BytePatch, ScanWindow } from "./scan-window.js";
-import { findTornWrite } from "./torn-write.js";
+import { corruptionError } from "../errors.ts";
+import { FrameKind, segmentHeaderBytes, segmentName, trailerBytes } from "../format/format.ts";
+import type { FrameHeader } from "../format/frame-codec.ts";
+import type { Inconsistency } from "../state/log-state.ts";
+import type { FrameRecords } from "../write/frame-records.ts";
+import type { FrameScanner, ScannedFrame } from "./frame-scanner.ts";
+import type { BytePatch, ScanWindow } from "./scan-window.ts";
+import { findTornWrite } from "./torn-write.ts";
 
 const lastSyncRemedy =
   'Nothing was changed. The record may have been acknowledged. Rebuild the log from another copy of its data, or accept the loss with repairWalrus() or "octopii wal repair".';

@@ -1,10 +1,10 @@
 import { toDataView } from "@octopii/common";
-import { frameHeaderBytes, recordHeaderBytes } from "../format/format.js";
-import { type FrameHeader, readFrameHeader } from "../format/frame-codec.js";
-import { getSector, SectorFill, sectorBytes, weightedFillModulus } from "../format/sector-fill.js";
-import { FrameRecords } from "../write/frame-records.js";
-import { FrameScanner } from "./frame-scanner.js";
-import type { BytePatch, ScanWindow } from "./scan-window.js";
+import { frameHeaderBytes, recordHeaderBytes } from "../format/format.ts";
+import { type FrameHeader, readFrameHeader } from "../format/frame-codec.ts";
+import { getSector, SectorFill, sectorBytes, weightedFillModulus } from "../format/sector-fill.ts";
+import { FrameRecords } from "../write/frame-records.ts";
+import { FrameScanner } from "./frame-scanner.ts";
+import type { BytePatch, ScanWindow } from "./scan-window.ts";
 
 /** An invalid frame that an interrupted write could have left. */
 export interface TornWrite {

@@ -1,7 +1,7 @@
-import { WalrusError } from "../errors.js";
-import { readBytes, withFile } from "../files.js";
-import { unacceptedLossName } from "../format/format.js";
-import type { LogDirectory } from "./directory.js";
+import { WalrusError } from "../errors.ts";
+import { readBytes, withFile } from "../files.ts";
+import { unacceptedLossName } from "../format/format.ts";
+import type { LogDirectory } from "./directory.ts";
 
 /** Where a repair lost entries, or may have. It blocks reads until the operator accepts it. */
 export interface UnacceptedLoss {

@@ -1,4 +1,4 @@
-import { maxRunEntries, recordHeaderBytes } from "../format/format.js";
+import { maxRunEntries, recordHeaderBytes } from "../format/format.ts";
 
 const startEntries = 16;
 

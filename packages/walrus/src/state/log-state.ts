@@ -7,14 +7,14 @@ import {
   recordHeaderBytes,
   segmentHeaderBytes,
   topicPayloadPrefixBytes,
-} from "../format/format.js";
-import type { CursorRecord, TopicDeclaration } from "../format/record-codec.js";
-import type { RunEntry } from "../format/segment-footer.js";
-import type { FrameBuilder } from "../write/frame-builder.js";
-import type { FrameRecords } from "../write/frame-records.js";
-import { EntryTable } from "./entry-table.js";
-import { SegmentTable } from "./segment-table.js";
-import { type LiveCursor, TopicIndex } from "./topic-index.js";
+} from "../format/format.ts";
+import type { CursorRecord, TopicDeclaration } from "../format/record-codec.ts";
+import type { RunEntry } from "../format/segment-footer.ts";
+import type { FrameBuilder } from "../write/frame-builder.ts";
+import type { FrameRecords } from "../write/frame-records.ts";
+import { EntryTable } from "./entry-table.ts";
+import { SegmentTable } from "./segment-table.ts";
+import { type LiveCursor, TopicIndex } from "./topic-index.ts";
 
 /**
  * The in-memory state of the log: topics, entry locations and cursors. Both recovery and completed

@@ -1,4 +1,4 @@
-import type { IndexRange } from "../types.js";
+import type { IndexRange } from "../types.ts";
 
 /** A set of indexes, kept as ranges, so that its memory grows with the number of gaps. */
 export class RangeSet {

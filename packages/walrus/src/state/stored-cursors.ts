@@ -1,7 +1,7 @@
-import { ackPayloadPrefixBytes, RecordType, recordHeaderBytes } from "../format/format.js";
-import type { CursorRecord } from "../format/record-codec.js";
-import type { IndexRange } from "../types.js";
-import { RangeSet } from "./range-set.js";
+import { ackPayloadPrefixBytes, RecordType, recordHeaderBytes } from "../format/format.ts";
+import type { CursorRecord } from "../format/record-codec.ts";
+import type { IndexRange } from "../types.ts";
+import { RangeSet } from "./range-set.ts";
 
 /** The cursors of one topic, as the written records describe them. */
 export class StoredCursors {

@@ -1,9 +1,9 @@
-import { RecordType, recordHeaderBytes } from "../format/format.js";
-import type { TopicDeclaration } from "../format/record-codec.js";
-import type { FrameRecords } from "../write/frame-records.js";
-import { EntryTable, type Run, recordBytes } from "./entry-table.js";
-import type { SegmentTable } from "./segment-table.js";
-import { StoredCursors } from "./stored-cursors.js";
+import { RecordType, recordHeaderBytes } from "../format/format.ts";
+import type { TopicDeclaration } from "../format/record-codec.ts";
+import type { FrameRecords } from "../write/frame-records.ts";
+import { EntryTable, type Run, recordBytes } from "./entry-table.ts";
+import type { SegmentTable } from "./segment-table.ts";
+import { StoredCursors } from "./stored-cursors.ts";
 
 /** An in-memory position in a topic, which truncations adjust. */
 export interface LiveCursor {

@@ -1,14 +1,14 @@
 import { aFunction, checkArgument, checkOptions } from "@octopii/common";
-import { corruptionError } from "../errors.js";
-import type { LogDirectory } from "../recovery/directory.js";
-import { type DumpedRecord, emitRecords, RecordReceiver } from "./dumped-record.js";
+import { corruptionError } from "../errors.ts";
+import type { LogDirectory } from "../recovery/directory.ts";
+import { type DumpedRecord, emitRecords, RecordReceiver } from "./dumped-record.ts";
 import {
   checkToolArguments,
   type Progress,
   readWithRetry,
   type ToolDependencies,
-} from "./log-directory.js";
-import { Replayer, type VerifyReport } from "./replay.js";
+} from "./log-directory.ts";
+import { Replayer, type VerifyReport } from "./replay.ts";
 
 /** Options of {@link dumpWalrus}. */
 export interface DumpOptions {

@@ -1,6 +1,6 @@
 import { isThenable } from "@octopii/common";
-import { firstFooterType, isCursorType, RecordType } from "../format/format.js";
-import type { FrameRecords } from "../write/frame-records.js";
+import { firstFooterType, isCursorType, RecordType } from "../format/format.ts";
+import type { FrameRecords } from "../write/frame-records.ts";
 
 /** One record of a log, without its payload. */
 export interface DumpedRecord {

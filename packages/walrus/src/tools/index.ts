@@ -4,11 +4,11 @@
  * @packageDocumentation
  */
 
-export { type DumpReport, dumpWalrus } from "./dump.js";
-export type { DumpedRecord } from "./dumped-record.js";
-export { inspectWalrus, type LogSummary } from "./inspect.js";
-export { containsWalrus, type Progress } from "./log-directory.js";
-export { repairWalrus } from "./repair/repair.js";
-export type { LogContents, RepairReport } from "./repair/types.js";
-export type { VerifyReport } from "./replay.js";
-export { verifyWalrus } from "./verify.js";
+export { type DumpReport, dumpWalrus } from "./dump.ts";
+export type { DumpedRecord } from "./dumped-record.ts";
+export { inspectWalrus, type LogSummary } from "./inspect.ts";
+export { containsWalrus, type Progress } from "./log-directory.ts";
+export { repairWalrus } from "./repair/repair.ts";
+export type { LogContents, RepairReport } from "./repair/types.ts";
+export type { VerifyReport } from "./replay.ts";
+export { verifyWalrus } from "./verify.ts";

@@ -1,9 +1,9 @@
-import { withFile } from "../files.js";
-import type { LogDirectory } from "../recovery/directory.js";
-import { recover } from "../recovery/recovery.js";
-import { readSegmentMetadata } from "../recovery/segment-metadata.js";
-import { checkToolArguments, readWithRetry, type ToolDependencies } from "./log-directory.js";
-import { summarize, type TopicSummary } from "./replay.js";
+import { withFile } from "../files.ts";
+import type { LogDirectory } from "../recovery/directory.ts";
+import { recover } from "../recovery/recovery.ts";
+import { readSegmentMetadata } from "../recovery/segment-metadata.ts";
+import { checkToolArguments, readWithRetry, type ToolDependencies } from "./log-directory.ts";
+import { summarize, type TopicSummary } from "./replay.ts";
 
 /** One segment of a log. */
 export interface SegmentSummary {

@@ -1,13 +1,13 @@
 import { aPath, checkArgument, checkDependencies, getErrorCode } from "@octopii/common";
 import type { FileSystem, Logger } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
-import { asWalrusError, WalrusError } from "../errors.js";
+import { asWalrusError, WalrusError } from "../errors.ts";
 import {
   checkNoPendingRepair,
   type LogDirectory,
   readLogDirectory,
-} from "../recovery/directory.js";
-import { readShutdownMarker } from "../recovery/recovery.js";
+} from "../recovery/directory.ts";
+import { readShutdownMarker } from "../recovery/recovery.ts";
 
 /** Injected dependencies of the tools. The defaults are the real file system and no logging. */
 export interface ToolDependencies {

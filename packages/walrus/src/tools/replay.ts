@@ -4,14 +4,14 @@ import {
   nullIfCorrupt,
   requireCorruption,
   type WalrusError,
-} from "../errors.js";
-import { withFile } from "../files.js";
-import type { CleanShutdownMarker } from "../format/marker.js";
-import { segmentSeed } from "../format/segment-header.js";
-import { batchLimits, LogReader } from "../read/log-reader.js";
-import { SegmentFiles } from "../read/segment-files.js";
-import type { LogDirectory } from "../recovery/directory.js";
-import { FrameScanner } from "../recovery/frame-scanner.js";
+} from "../errors.ts";
+import { withFile } from "../files.ts";
+import type { CleanShutdownMarker } from "../format/marker.ts";
+import { segmentSeed } from "../format/segment-header.ts";
+import { batchLimits, LogReader } from "../read/log-reader.ts";
+import { SegmentFiles } from "../read/segment-files.ts";
+import type { LogDirectory } from "../recovery/directory.ts";
+import { FrameScanner } from "../recovery/frame-scanner.ts";
 import {
   addSealed,
   checkComplete,
@@ -20,20 +20,20 @@ import {
   checkShutdownMarker,
   indexSealed,
   readShutdownMarker,
-} from "../recovery/recovery.js";
-import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
+} from "../recovery/recovery.ts";
+import { ScanWindow, windowBytes } from "../recovery/scan-window.ts";
 import {
   loadSegmentMetadata,
   readHeader,
   type SegmentMetadata,
-} from "../recovery/segment-metadata.js";
-import { type LogEnd, SegmentScan } from "../recovery/segment-scan.js";
-import { LogState } from "../state/log-state.js";
-import type { StoredCursors } from "../state/stored-cursors.js";
-import type { Corruption, IndexRange } from "../types.js";
-import { FrameRecords } from "../write/frame-records.js";
-import { buildSeal } from "../write/seal.js";
-import type { Progress } from "./log-directory.js";
+} from "../recovery/segment-metadata.ts";
+import { type LogEnd, SegmentScan } from "../recovery/segment-scan.ts";
+import { LogState } from "../state/log-state.ts";
+import type { StoredCursors } from "../state/stored-cursors.ts";
+import type { Corruption, IndexRange } from "../types.ts";
+import { FrameRecords } from "../write/frame-records.ts";
+import { buildSeal } from "../write/seal.ts";
+import type { Progress } from "./log-directory.ts";
 
 /** Callbacks for a replay. */
 export interface ReplayWatcher {

@@ -1,12 +1,12 @@
 import { aFunction, checkOptions } from "@octopii/common";
-import type { LogDirectory } from "../recovery/directory.js";
+import type { LogDirectory } from "../recovery/directory.ts";
 import {
   checkToolArguments,
   type Progress,
   readWithRetry,
   type ToolDependencies,
-} from "./log-directory.js";
-import { Replayer, type VerifyReport } from "./replay.js";
+} from "./log-directory.ts";
+import { Replayer, type VerifyReport } from "./replay.ts";
 
 /** Options of {@link verifyWalrus}. */
 export interface VerifyOptions {

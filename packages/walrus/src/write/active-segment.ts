@@ -1,6 +1,6 @@
 import type { LogFiles, LogStep } from "@octopii/system";
-import type { FinishedFrame, FrameLocation } from "./frame-builder.js";
-import { Preallocator } from "./preallocator.js";
+import type { FinishedFrame, FrameLocation } from "./frame-builder.ts";
+import { Preallocator } from "./preallocator.ts";
 
 /** Preallocation helps only frames up to this size. Larger ones are dominated by their own data. */
 const smallFrameBytes = 64 * 1024;

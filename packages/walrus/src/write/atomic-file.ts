@@ -1,9 +1,9 @@
 import { getErrorCode, ifMissing } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import type { LogFiles, LogStep } from "@octopii/system";
-import { shutdownMarkerName, temporarySuffix } from "../format/format.js";
-import type { Hasher } from "../format/hasher.js";
-import { type CleanShutdownMarker, encodeCleanShutdownMarker } from "../format/marker.js";
+import { shutdownMarkerName, temporarySuffix } from "../format/format.ts";
+import type { Hasher } from "../format/hasher.ts";
+import { type CleanShutdownMarker, encodeCleanShutdownMarker } from "../format/marker.ts";
 
 /** Removes a file, ignoring `ENOENT`. */
 export function removeIfExists(fileSystem: FileSystem, path: string): Promise<void> {

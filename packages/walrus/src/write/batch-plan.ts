@@ -1,7 +1,7 @@
 import { types } from "node:util";
-import { createArgumentError, limitError, WalrusError } from "../errors.js";
-import { maxNameBytes, maxTopicRecordBytes, recordHeaderBytes } from "../format/format.js";
-import type { BatchOperation, IndexRange } from "../types.js";
+import { createArgumentError, limitError, WalrusError } from "../errors.ts";
+import { maxNameBytes, maxTopicRecordBytes, recordHeaderBytes } from "../format/format.ts";
+import type { BatchOperation, IndexRange } from "../types.ts";
 
 export interface BatchLimits {
   readonly maxRecordBytes: number;

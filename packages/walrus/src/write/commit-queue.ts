@@ -1,4 +1,4 @@
-import { Group } from "./group.js";
+import { Group } from "./group.ts";
 
 /** A group of this size is full. Further calls go into the next one. */
 const groupBytes = 4 * 1024 * 1024;

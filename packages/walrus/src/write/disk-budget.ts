@@ -1,8 +1,8 @@
 import { getErrorMessage, onAbort, toAbortError } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
-import { WalrusError } from "../errors.js";
-import type { LogContext } from "../log-context.js";
-import type { Settle } from "./group.js";
+import { WalrusError } from "../errors.ts";
+import type { LogContext } from "../log-context.ts";
+import type { Settle } from "./group.ts";
 
 /** Other programs free space without notice, so a waiting call polls the volume this often. */
 const pollIntervalMs = 1_000;

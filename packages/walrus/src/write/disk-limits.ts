@@ -1,6 +1,6 @@
 import type { FileSystem } from "@octopii/interfaces";
-import { minSegmentBytes, type WalrusConfig } from "../options.js";
-import type { LogState } from "../state/log-state.js";
+import { minSegmentBytes, type WalrusConfig } from "../options.ts";
+import type { LogState } from "../state/log-state.ts";
 
 /** A measurement is one `statfs` call, which costs far less than writing this much. */
 const measureEveryBytes = 1024 * 1024;

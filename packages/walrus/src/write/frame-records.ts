@@ -1,10 +1,10 @@
-import { isCursorType, RecordType } from "../format/format.js";
+import { isCursorType, RecordType } from "../format/format.ts";
 import {
   type CursorRecord,
   decodeCursorRecord,
   decodeTopicRecord,
   type TopicDeclaration,
-} from "../format/record-codec.js";
+} from "../format/record-codec.ts";
 
 /**
  * Typed arrays of up to 64 bytes live on the V8 heap and are cheap. Most checkpoints and seals need

@@ -1,4 +1,4 @@
-import { FrameBuilder } from "./frame-builder.js";
+import { FrameBuilder } from "./frame-builder.ts";
 
 /** Resolves a promise. */
 export type Settle = (value: unknown) => void;

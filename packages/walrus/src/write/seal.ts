@@ -1,15 +1,15 @@
-import { FrameKind, RecordType } from "../format/format.js";
-import type { Hasher } from "../format/hasher.js";
+import { FrameKind, RecordType } from "../format/format.ts";
+import type { Hasher } from "../format/hasher.ts";
 import {
   encodeDirectory,
   encodeLocations,
   encodeTrailer,
   type RunEntry,
-} from "../format/segment-footer.js";
-import { EntryTable, type Run, recordBytes } from "../state/entry-table.js";
-import type { LogState } from "../state/log-state.js";
-import type { TopicIndex } from "../state/topic-index.js";
-import { FrameBuilder, type FrameLocation } from "./frame-builder.js";
+} from "../format/segment-footer.ts";
+import { EntryTable, type Run, recordBytes } from "../state/entry-table.ts";
+import type { LogState } from "../state/log-state.ts";
+import type { TopicIndex } from "../state/topic-index.ts";
+import { FrameBuilder, type FrameLocation } from "./frame-builder.ts";
 
 /** The seal frame and trailer of a segment. They depend only on the log state. */
 export interface Seal {

@@ -1,31 +1,31 @@
 import { toDataView } from "@octopii/common";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
-import { FrameKind, RecordType } from "../../src/format/format.js";
-import { readFrameHeader, writeFrameHeader } from "../../src/format/frame-codec.js";
-import { type Hasher, openHasher } from "../../src/format/hasher.js";
-import { decodeCleanShutdownMarker, encodeCleanShutdownMarker } from "../../src/format/marker.js";
+import { FrameKind, RecordType } from "../../src/format/format.ts";
+import { readFrameHeader, writeFrameHeader } from "../../src/format/frame-codec.ts";
+import { type Hasher, openHasher } from "../../src/format/hasher.ts";
+import { decodeCleanShutdownMarker, encodeCleanShutdownMarker } from "../../src/format/marker.ts";
 import {
   decodeCursorRecord,
   decodeTopicRecord,
   recordLength,
-} from "../../src/format/record-codec.js";
+} from "../../src/format/record-codec.ts";
 import {
   decodeDirectory,
   decodeLocations,
   decodeTrailer,
   encodeDirectory,
   encodeTrailer,
-} from "../../src/format/segment-footer.js";
-import { decodeSegmentHeader, encodeSegmentHeader } from "../../src/format/segment-header.js";
-import { isWalrusError } from "../../src/index.js";
-import { FrameScanner } from "../../src/recovery/frame-scanner.js";
-import { ScanWindow } from "../../src/recovery/scan-window.js";
-import { readSegmentMetadata } from "../../src/recovery/segment-metadata.js";
-import { LogState } from "../../src/state/log-state.js";
-import { FrameBuilder } from "../../src/write/frame-builder.js";
-import { FrameRecords } from "../../src/write/frame-records.js";
-import { seededRandom } from "../support/crash-disk.js";
-import { memoryFile } from "../support/memory-file.js";
+} from "../../src/format/segment-footer.ts";
+import { decodeSegmentHeader, encodeSegmentHeader } from "../../src/format/segment-header.ts";
+import { isWalrusError } from "../../src/index.ts";
+import { FrameScanner } from "../../src/recovery/frame-scanner.ts";
+import { ScanWindow } from "../../src/recovery/scan-window.ts";
+import { readSegmentMetadata } from "../../src/recovery/segment-metadata.ts";
+import { LogState } from "../../src/state/log-state.ts";
+import { FrameBuilder } from "../../src/write/frame-builder.ts";
+import { FrameRecords } from "../../src/write/frame-records.ts";
+import { seededRandom } from "../support/crash-disk.ts";
+import { memoryFile } from "../support/memory-file.ts";
 
 const factor = process.env.OCTOPII_TEST_LONG === "1" ? 10 : 1;
 const checksumSeed = 77n;

@@ -1,7 +1,7 @@
 import { toDataView } from "@octopii/common";
-import { RecordType, recordHeaderBytes } from "../../src/format/format.js";
-import type { Hasher } from "../../src/format/hasher.js";
-import { writeRecordHeader } from "../../src/format/record-codec.js";
+import { RecordType, recordHeaderBytes } from "../../src/format/format.ts";
+import type { Hasher } from "../../src/format/hasher.ts";
+import { writeRecordHeader } from "../../src/format/record-codec.ts";
 
 /**
  * Builds a checksummed record of topic 1 as documented. Returns it with the offset at which it is

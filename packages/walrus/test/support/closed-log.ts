@@ -1,5 +1,5 @@
-import { openWalrus } from "../../src/index.js";
-import { CrashDisk } from "./crash-disk.js";
+import { openWalrus } from "../../src/index.ts";
+import { CrashDisk } from "./crash-disk.ts";
 
 /** The path of a segment. */
 export const segment = (number: number): string => `/log/${String(number).padStart(16, "0")}.wal`;

@@ -1,5 +1,5 @@
-import type { Walrus } from "../../src/index.js";
-import type { BatchOperation, Payload } from "../../src/types.js";
+import type { Walrus } from "../../src/index.ts";
+import type { BatchOperation, Payload } from "../../src/types.ts";
 
 interface ModelTopic {
   first: number;

@@ -1,6 +1,6 @@
-import { repairWalrus } from "../../src/tools/index.js";
-import type { RepairReport } from "../../src/tools/repair/types.js";
-import { type CrashDisk, seededRandom } from "./crash-disk.js";
+import { repairWalrus } from "../../src/tools/index.ts";
+import type { RepairReport } from "../../src/tools/repair/types.ts";
+import { type CrashDisk, seededRandom } from "./crash-disk.ts";
 
 /**
  * Repairs a log. Returns the report and the crash images after every change. `most` and `samples`

@@ -1,8 +1,8 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { expect } from "vitest";
-import { openWalrus, type Walrus, type WalrusOptions } from "../../src/index.js";
-import { type Call, execute, Model } from "./model.js";
-import { type Burst, type Consumption, isConsumption } from "./workloads.js";
+import { openWalrus, type Walrus, type WalrusOptions } from "../../src/index.ts";
+import { type Call, execute, Model } from "./model.ts";
+import { type Burst, type Consumption, isConsumption } from "./workloads.ts";
 
 /** Runs a workload and tracks which log contents are valid if it crashes now. */
 export class WorkloadRun {

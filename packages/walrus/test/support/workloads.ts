@@ -1,7 +1,7 @@
-import type { WalrusOptions } from "../../src/index.js";
-import type { BatchOperation } from "../../src/types.js";
-import { type Agreement, agreeOnLast, agreeOnUnread } from "./dropped-front.js";
-import { type Call, payload } from "./model.js";
+import type { WalrusOptions } from "../../src/index.ts";
+import type { BatchOperation } from "../../src/types.ts";
+import { type Agreement, agreeOnLast, agreeOnUnread } from "./dropped-front.ts";
+import { type Call, payload } from "./model.ts";
 
 /** Entries that a cursor consumes. */
 export interface Consumption {

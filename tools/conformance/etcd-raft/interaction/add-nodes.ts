@@ -1,10 +1,10 @@
-import type { Arguments } from "./arguments.js";
-import type { Environment } from "./environment.js";
-import { MemoryStorage } from "./memory-storage.js";
-import type { LogLine } from "./printer.js";
-import { emptyConfiguration, type RaftCoreConfig } from "./raft.js";
-import { type NodeDependencies, type NodeSettings, ScenarioNode } from "./scenario-node.js";
-import { StateMachine } from "./state-machine.js";
+import type { Arguments } from "./arguments.ts";
+import type { Environment } from "./environment.ts";
+import { MemoryStorage } from "./memory-storage.ts";
+import type { LogLine } from "./printer.ts";
+import { emptyConfiguration, type RaftCoreConfig } from "./raft.ts";
+import { type NodeDependencies, type NodeSettings, ScenarioNode } from "./scenario-node.ts";
+import { StateMachine } from "./state-machine.ts";
 
 /** The options of `add-nodes` in etcd's scenarios. */
 export const addNodesOptions: readonly string[] = [

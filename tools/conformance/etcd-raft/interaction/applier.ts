@@ -1,8 +1,8 @@
-import { ApplyWindow } from "./apply-window.js";
-import type { CoreDriver } from "./core-driver.js";
-import { type Envelope, storageApply } from "./envelope.js";
-import type { Entry, Index } from "./raft.js";
-import type { StateMachine } from "./state-machine.js";
+import { ApplyWindow } from "./apply-window.ts";
+import type { CoreDriver } from "./core-driver.ts";
+import { type Envelope, storageApply } from "./envelope.ts";
+import type { Entry, Index } from "./raft.ts";
+import type { StateMachine } from "./state-machine.ts";
 
 /** Passes committed entries to the state machine, with the same batching and timing as etcd. */
 export class Applier {

@@ -1,4 +1,4 @@
-import type { Entry, Index } from "./raft.js";
+import type { Entry, Index } from "./raft.ts";
 
 /** The approximate size of an entry without its data. */
 const overheadBytes = 8;

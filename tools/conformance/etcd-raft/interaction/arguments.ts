@@ -1,5 +1,5 @@
-import type { Argument, Directive } from "../../data-driven.js";
-import type { MemberChange } from "./raft.js";
+import type { Argument, Directive } from "../../data-driven.ts";
+import type { MemberChange } from "./raft.ts";
 
 /** A directive's positional arguments and options. The constructor rejects unknown options. */
 export class Arguments {

@@ -1,16 +1,16 @@
-import type { Directive } from "../../data-driven.js";
-import { addNodes, addNodesOptions, electionTicks } from "./add-nodes.js";
-import { type Arguments, parseChanges, parseNatural } from "./arguments.js";
+import type { Directive } from "../../data-driven.ts";
+import { addNodes, addNodesOptions, electionTicks } from "./add-nodes.ts";
+import { type Arguments, parseChanges, parseNatural } from "./arguments.ts";
 import {
   describeEntry,
   describeEnvelope,
   describeProgress,
   hexadecimal,
   roleNames,
-} from "./describe.js";
-import { toEnvelope } from "./envelope.js";
-import type { Environment } from "./environment.js";
-import type { ConfigurationChange } from "./raft.js";
+} from "./describe.ts";
+import { toEnvelope } from "./envelope.ts";
+import type { Environment } from "./environment.ts";
+import type { ConfigurationChange } from "./raft.ts";
 
 /** Executes a directive. The message of a thrown error becomes part of the output. */
 export interface Command {

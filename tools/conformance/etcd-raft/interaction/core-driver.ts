@@ -4,10 +4,10 @@ import {
   selfAppendResponse,
   selfVote,
   toEnvelope,
-} from "./envelope.js";
-import { toLogLines } from "./log-lines/log-lines.js";
-import { mergeWrites } from "./memory-storage.js";
-import type { LogLine } from "./printer.js";
+} from "./envelope.ts";
+import { toLogLines } from "./log-lines/log-lines.ts";
+import { mergeWrites } from "./memory-storage.ts";
+import type { LogLine } from "./printer.ts";
 import {
   type Entry,
   type Index,
@@ -21,8 +21,8 @@ import {
   type Random,
   type ReadReady,
   type TraceEvent,
-} from "./raft.js";
-import type { ReplicaView } from "./replica-view.js";
+} from "./raft.ts";
+import type { ReplicaView } from "./replica-view.ts";
 
 /** The core's output since the last {@link CoreDriver.take}. */
 export interface Outbox {

@@ -1,5 +1,5 @@
-import { describeConfiguration } from "../describe.js";
-import type { Envelope } from "./envelope.js";
+import { describeConfiguration } from "../describe.ts";
+import type { Envelope } from "./envelope.ts";
 import {
   type Configuration,
   type ConfigurationChange,
@@ -12,7 +12,7 @@ import {
   type Role,
   type SnapshotMetadata,
   type Transition,
-} from "./raft.js";
+} from "./raft.ts";
 
 /**
  * The data of entries proposed as v1 changes. etcd has a separate entry type for them; we do not.

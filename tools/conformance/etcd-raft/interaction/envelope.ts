@@ -6,7 +6,7 @@ import type {
   Message,
   SnapshotMetadata,
   Term,
-} from "./raft.js";
+} from "./raft.ts";
 
 /** A sender or recipient: a node, or one of the two threads of a node with asynchronous storage. */
 export type Endpoint = number | "AppendThread" | "ApplyThread";

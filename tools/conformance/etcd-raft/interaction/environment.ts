@@ -1,10 +1,10 @@
-import { describeEnvelope } from "./describe.js";
-import { type Envelope, isLocal } from "./envelope.js";
-import { Printer } from "./printer.js";
-import { describeReady } from "./ready.js";
-import type { ScenarioNode } from "./scenario-node.js";
-import { ScriptedRandom } from "./scripted-random.js";
-import type { Thread } from "./storage-threads.js";
+import { describeEnvelope } from "./describe.ts";
+import { type Envelope, isLocal } from "./envelope.ts";
+import { Printer } from "./printer.ts";
+import { describeReady } from "./ready.ts";
+import type { ScenarioNode } from "./scenario-node.ts";
+import { ScriptedRandom } from "./scripted-random.ts";
+import type { Thread } from "./storage-threads.ts";
 
 /** A node whose incoming messages are delivered or dropped. */
 export interface Recipient {

@@ -1,5 +1,5 @@
-import type { LastEntry } from "./envelope.js";
-import type { Entry, Index, SnapshotMetadata, Term } from "./raft.js";
+import type { LastEntry } from "./envelope.ts";
+import type { Entry, Index, SnapshotMetadata, Term } from "./raft.ts";
 
 /**
  * A log reconstructed from trace events, including etcd's "unstable" part, which storage has not

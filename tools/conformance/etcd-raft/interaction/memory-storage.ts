@@ -1,5 +1,5 @@
-import type { AppendRequest, LastEntry } from "./envelope.js";
-import type { Entry, HardState, Index, TermRun } from "./raft.js";
+import type { AppendRequest, LastEntry } from "./envelope.ts";
+import type { Entry, HardState, Index, TermRun } from "./raft.ts";
 
 /** A node's stable storage. Its contents survive a crash. */
 export class MemoryStorage {

@@ -1,7 +1,7 @@
-import type { CoreDriver } from "./core-driver.js";
-import { singleChanges } from "./describe.js";
-import { createForwardedProposal, type Endpoint, type Proposal } from "./envelope.js";
-import { encodeConfigurationChange, type RaftOutput } from "./raft.js";
+import type { CoreDriver } from "./core-driver.ts";
+import { singleChanges } from "./describe.ts";
+import { createForwardedProposal, type Endpoint, type Proposal } from "./envelope.ts";
+import { encodeConfigurationChange, type RaftOutput } from "./raft.ts";
 
 /** The core's output for a proposal, and the data of its entry. */
 interface Outcome {

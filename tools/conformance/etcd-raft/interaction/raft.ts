@@ -2,7 +2,7 @@
  * Re-exports what the scenarios need from the Raft package, so that the imports of its internals
  * are in one place.
  */
-export type { Random } from "../../../../packages/interfaces/src/index.js";
+export type { Random } from "../../../../packages/interfaces/src/index.ts";
 export {
   type Configuration,
   type ConfigurationChange,
@@ -13,7 +13,7 @@ export {
   listMembers,
   type MemberChange,
   type Transition,
-} from "../../../../packages/raft/src/configuration/index.js";
+} from "../../../../packages/raft/src/configuration/index.ts";
 export type {
   LogWrite,
   PeerProgress,
@@ -21,11 +21,11 @@ export type {
   RaftOutput,
   RaftStatus,
   ReadReady,
-} from "../../../../packages/raft/src/core/input-output.js";
-export { RaftCore, type RaftCoreStart } from "../../../../packages/raft/src/core/raft-core.js";
-export type { Message } from "../../../../packages/raft/src/messages.js";
-export type { RaftCoreConfig, RaftCoreOptions } from "../../../../packages/raft/src/options.js";
-export type { TraceEvent } from "../../../../packages/raft/src/trace.js";
+} from "../../../../packages/raft/src/core/input-output.ts";
+export { RaftCore, type RaftCoreStart } from "../../../../packages/raft/src/core/raft-core.ts";
+export type { Message } from "../../../../packages/raft/src/messages.ts";
+export type { RaftCoreConfig, RaftCoreOptions } from "../../../../packages/raft/src/options.ts";
+export type { TraceEvent } from "../../../../packages/raft/src/trace.ts";
 export type {
   Entry,
   HardState,
@@ -34,4 +34,4 @@ export type {
   SnapshotMetadata,
   Term,
   TermRun,
-} from "../../../../packages/raft/src/types.js";
+} from "../../../../packages/raft/src/types.ts";

@@ -4,9 +4,9 @@ import {
   describeHardState,
   describeSnapshot,
   roleNames,
-} from "./describe.js";
-import type { Envelope } from "./envelope.js";
-import type { Entry, HardState, ReadReady, Role, SnapshotMetadata } from "./raft.js";
+} from "./describe.ts";
+import type { Envelope } from "./envelope.ts";
+import type { Entry, HardState, ReadReady, Role, SnapshotMetadata } from "./raft.ts";
 
 /** Volatile state, as in etcd's `SoftState`. */
 export interface SoftState {

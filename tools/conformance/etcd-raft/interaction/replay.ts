@@ -1,8 +1,8 @@
-import type { Directive } from "../../data-driven.js";
-import { electionTicks } from "./add-nodes.js";
-import { Arguments } from "./arguments.js";
-import { type Command, etcdCommands } from "./commands.js";
-import { Environment } from "./environment.js";
+import type { Directive } from "../../data-driven.ts";
+import { electionTicks } from "./add-nodes.ts";
+import { Arguments } from "./arguments.ts";
+import { type Command, etcdCommands } from "./commands.ts";
+import { Environment } from "./environment.ts";
 
 const setTimeoutCommand = "set-randomized-election-timeout";
 

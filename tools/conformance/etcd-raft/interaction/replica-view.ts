@@ -1,5 +1,5 @@
-import type { LastEntry } from "./envelope.js";
-import { LogView } from "./log-view.js";
+import type { LastEntry } from "./envelope.ts";
+import { LogView } from "./log-view.ts";
 import type {
   Configuration,
   Entry,
@@ -10,7 +10,7 @@ import type {
   SnapshotMetadata,
   Term,
   TraceEvent,
-} from "./raft.js";
+} from "./raft.ts";
 
 /** The initial state of a {@link ReplicaView}. */
 export interface ViewStart {

@@ -1,16 +1,16 @@
-import { Applier } from "./applier.js";
-import { CoreDriver } from "./core-driver.js";
-import { type Endpoint, type Envelope, type Proposal, peerNotFound } from "./envelope.js";
-import type { MemoryStorage } from "./memory-storage.js";
-import type { LogLine } from "./printer.js";
-import { propose } from "./propose.js";
-import type { Entry, Index, RaftCoreOptions, RaftInput, RaftOutput, RaftStatus } from "./raft.js";
-import type { Ready } from "./ready.js";
-import { ReplicaView } from "./replica-view.js";
-import type { ScriptedRandom } from "./scripted-random.js";
-import type { StateMachine } from "./state-machine.js";
-import { StateTracker } from "./state-tracker.js";
-import { StorageThreads } from "./storage-threads.js";
+import { Applier } from "./applier.ts";
+import { CoreDriver } from "./core-driver.ts";
+import { type Endpoint, type Envelope, type Proposal, peerNotFound } from "./envelope.ts";
+import type { MemoryStorage } from "./memory-storage.ts";
+import type { LogLine } from "./printer.ts";
+import { propose } from "./propose.ts";
+import type { Entry, Index, RaftCoreOptions, RaftInput, RaftOutput, RaftStatus } from "./raft.ts";
+import type { Ready } from "./ready.ts";
+import { ReplicaView } from "./replica-view.ts";
+import type { ScriptedRandom } from "./scripted-random.ts";
+import type { StateMachine } from "./state-machine.ts";
+import { StateTracker } from "./state-tracker.ts";
+import { StorageThreads } from "./storage-threads.ts";
 
 /** The settings of a scenario node. */
 export interface NodeSettings {

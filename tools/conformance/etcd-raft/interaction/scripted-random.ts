@@ -1,4 +1,4 @@
-import type { Random } from "./raft.js";
+import type { Random } from "./raft.ts";
 
 /**
  * Supplies the election timeouts that a scenario sets. The core draws a timeout whenever it resets

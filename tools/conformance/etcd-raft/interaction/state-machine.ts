@@ -1,4 +1,4 @@
-import type { Configuration, Entry, Index, SnapshotMetadata } from "./raft.js";
+import type { Configuration, Entry, Index, SnapshotMetadata } from "./raft.ts";
 
 /** The data of each snapshot, which our messages do not carry. */
 const contents = new WeakMap<SnapshotMetadata, string>();

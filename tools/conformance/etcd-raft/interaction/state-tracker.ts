@@ -1,5 +1,5 @@
-import type { HardState, RaftStatus } from "./raft.js";
-import type { Ready, SoftState } from "./ready.js";
+import type { HardState, RaftStatus } from "./raft.ts";
+import type { Ready, SoftState } from "./ready.ts";
 
 /** Tracks the last reported soft and hard state, so that a Ready contains only changes. */
 export class StateTracker {

@@ -1,6 +1,6 @@
-import type { Applier } from "./applier.js";
-import type { CoreDriver, Outbox } from "./core-driver.js";
-import { hexadecimal } from "./describe.js";
+import type { Applier } from "./applier.ts";
+import type { CoreDriver, Outbox } from "./core-driver.ts";
+import { hexadecimal } from "./describe.ts";
 import {
   type AppendRequest,
   type Envelope,
@@ -8,11 +8,11 @@ import {
   peerNotFound,
   storageAppend,
   storageAppendResponse,
-} from "./envelope.js";
-import type { MemoryStorage } from "./memory-storage.js";
-import type { LogLine } from "./printer.js";
-import type { Entry, HardState, Term } from "./raft.js";
-import type { StateMachine } from "./state-machine.js";
+} from "./envelope.ts";
+import type { MemoryStorage } from "./memory-storage.ts";
+import type { LogLine } from "./printer.ts";
+import type { Entry, HardState, Term } from "./raft.ts";
+import type { StateMachine } from "./state-machine.ts";
 
 export type Thread = "append" | "apply";
 

@@ -1,6 +1,6 @@
-import type { EngineReader } from "../../../../packages/extensions/store/src/index.js";
-import { readRows } from "../../../../packages/testkit/simulator/src/store/stored-rows.js";
-import { type Code, getMarker } from "./define-build.js";
+import type { EngineReader } from "../../../../packages/extensions/store/src/index.ts";
+import { readRows } from "../../../../packages/testkit/simulator/src/store/stored-rows.ts";
+import { type Code, getMarker } from "./define-build.ts";
 
 /** Allows for a leader that applies a manifest a little later than the first replica. */
 const marginOperations = 3;

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { coordination } from "../../../../packages/extensions/coordination/src/index.js";
+import { coordination } from "../../../../packages/extensions/coordination/src/index.ts";
 import {
   type CommandContext,
   defineStore,
@@ -10,11 +10,11 @@ import {
   type StoreDefinition,
   type Table,
   table,
-} from "../../../../packages/extensions/store/src/index.js";
-import { getErrorCode, objectOrEmpty } from "../../../../packages/internal/common/src/index.js";
-import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
-import type { Build, InputKind, TableName } from "./generate-deploys.js";
-import { findLostField, getTtl, type Input, type ModelRow, type Order } from "./model.js";
+} from "../../../../packages/extensions/store/src/index.ts";
+import { getErrorCode, objectOrEmpty } from "../../../../packages/internal/common/src/index.ts";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.ts";
+import type { Build, InputKind, TableName } from "./generate-deploys.ts";
+import { findLostField, getTtl, type Input, type ModelRow, type Order } from "./model.ts";
 import {
   createField,
   createSchema,
@@ -24,7 +24,7 @@ import {
   getRowShape,
   pickKnown,
   repair,
-} from "./schemas.js";
+} from "./schemas.ts";
 
 /** A write to one row. The code that runs it decides what the choices select. */
 export interface Write {

@@ -1,21 +1,21 @@
-import type { EngineReader } from "../../../../packages/extensions/store/src/index.js";
-import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
+import type { EngineReader } from "../../../../packages/extensions/store/src/index.ts";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.ts";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
 import {
   describeIndex,
   IndexChecker,
   isDeclared,
-} from "../../../../packages/testkit/simulator/src/store/deploy-checks.js";
+} from "../../../../packages/testkit/simulator/src/store/deploy-checks.ts";
 import {
   readIndexes,
   readJobs,
   readRows,
-} from "../../../../packages/testkit/simulator/src/store/stored-rows.js";
-import { checkIndexes } from "../check-indexes.js";
-import { Declarations } from "./declarations.js";
-import type { Code } from "./define-build.js";
-import type { Build } from "./generate-deploys.js";
-import { canRun, findLostField, getExpiry, type ModelRow, type Order } from "./model.js";
+} from "../../../../packages/testkit/simulator/src/store/stored-rows.ts";
+import { checkIndexes } from "../check-indexes.ts";
+import { Declarations } from "./declarations.ts";
+import type { Code } from "./define-build.ts";
+import type { Build } from "./generate-deploys.ts";
+import { canRun, findLostField, getExpiry, type ModelRow, type Order } from "./model.ts";
 
 /** The range in which a row expires, given all that the members have declared since its write. */
 interface ExpiryBounds {

@@ -1,32 +1,32 @@
 import {
   createCoordinator,
   isCoordinationError,
-} from "../../../../packages/extensions/coordination/src/index.js";
-import type { Store } from "../../../../packages/extensions/store/src/index.js";
-import { readSchema } from "../../../../packages/extensions/store/src/schema/stored-schema.js";
-import type { Scheduler } from "../../../../packages/interfaces/src/index.js";
-import { getErrorCode, sleep } from "../../../../packages/internal/common/src/index.js";
-import { Rollout, type Stage } from "../../../../packages/testkit/simulator/src/cluster/rollout.js";
-import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
-import { isMembershipChange } from "../../../../packages/testkit/simulator/src/plan/kinds.js";
-import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.js";
+} from "../../../../packages/extensions/coordination/src/index.ts";
+import type { Store } from "../../../../packages/extensions/store/src/index.ts";
+import { readSchema } from "../../../../packages/extensions/store/src/schema/stored-schema.ts";
+import type { Scheduler } from "../../../../packages/interfaces/src/index.ts";
+import { getErrorCode, sleep } from "../../../../packages/internal/common/src/index.ts";
+import { Rollout, type Stage } from "../../../../packages/testkit/simulator/src/cluster/rollout.ts";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.ts";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
+import { isMembershipChange } from "../../../../packages/testkit/simulator/src/plan/kinds.ts";
+import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.ts";
 import type {
   GeneratorContext,
   SimulatedService,
-} from "../../../../packages/testkit/simulator/src/service/service.js";
-import { findDeployWork } from "../../../../packages/testkit/simulator/src/store/deploy-checks.js";
+} from "../../../../packages/testkit/simulator/src/service/service.ts";
+import { findDeployWork } from "../../../../packages/testkit/simulator/src/store/deploy-checks.ts";
 import {
   createStoreService,
   type ProcessTime,
-} from "../../../../packages/testkit/simulator/src/store/store-service.js";
-import { readRows } from "../../../../packages/testkit/simulator/src/store/stored-rows.js";
-import { createRandom } from "../../../../packages/testkit/testing/src/index.js";
-import { type Code, defineBuild, type Request, type Write } from "./define-build.js";
-import { DeployChecker, findPendingOrder } from "./deploy-checker.js";
-import { generateDeploys } from "./generate-deploys.js";
-import { JobRunner } from "./job-runner.js";
-import { LiveFollower } from "./live-follower.js";
+} from "../../../../packages/testkit/simulator/src/store/store-service.ts";
+import { readRows } from "../../../../packages/testkit/simulator/src/store/stored-rows.ts";
+import { createRandom } from "../../../../packages/testkit/testing/src/index.ts";
+import { type Code, defineBuild, type Request, type Write } from "./define-build.ts";
+import { DeployChecker, findPendingOrder } from "./deploy-checker.ts";
+import { generateDeploys } from "./generate-deploys.ts";
+import { JobRunner } from "./job-runner.ts";
+import { LiveFollower } from "./live-follower.ts";
 
 type Operation =
   | { readonly command: "write"; readonly input: Write }

@@ -2,8 +2,8 @@ import {
   listStages,
   listStrategies,
   type Stage,
-} from "../../../../packages/testkit/simulator/src/cluster/rollout.js";
-import type { SeededRandom } from "../../../../packages/testkit/testing/src/index.js";
+} from "../../../../packages/testkit/simulator/src/cluster/rollout.ts";
+import type { SeededRandom } from "../../../../packages/testkit/testing/src/index.ts";
 
 /** A field's values are strings, unless its kind is `number`. Each `generated` default is new. */
 export type FieldKind = "optional" | "default" | "generated" | "required" | "number";

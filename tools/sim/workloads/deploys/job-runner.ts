@@ -1,8 +1,8 @@
-import { RetryAfterError } from "../../../../packages/extensions/store/src/index.js";
-import type { Scheduler } from "../../../../packages/interfaces/src/index.js";
-import { sleep } from "../../../../packages/internal/common/src/index.js";
-import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { JobHandler } from "./define-build.js";
+import { RetryAfterError } from "../../../../packages/extensions/store/src/index.ts";
+import type { Scheduler } from "../../../../packages/interfaces/src/index.ts";
+import { sleep } from "../../../../packages/internal/common/src/index.ts";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { JobHandler } from "./define-build.ts";
 
 /** Creates the job handlers of all workers, and checks that a deploy repeats no finished work. */
 export class JobRunner {

@@ -1,6 +1,6 @@
-import type { LiveResult, Store } from "../../../../packages/extensions/store/src/index.js";
-import type { Scheduler } from "../../../../packages/interfaces/src/index.js";
-import { getErrorCode } from "../../../../packages/internal/common/src/index.js";
+import type { LiveResult, Store } from "../../../../packages/extensions/store/src/index.ts";
+import type { Scheduler } from "../../../../packages/interfaces/src/index.ts";
+import { getErrorCode } from "../../../../packages/internal/common/src/index.ts";
 
 const retryMs = 200;
 

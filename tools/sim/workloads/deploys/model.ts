@@ -1,6 +1,6 @@
-import { objectOrEmpty } from "../../../../packages/internal/common/src/index.js";
-import type { Build, InputKind, TableName } from "./generate-deploys.js";
-import type { Fields } from "./schemas.js";
+import { objectOrEmpty } from "../../../../packages/internal/common/src/index.ts";
+import type { Build, InputKind, TableName } from "./generate-deploys.ts";
+import type { Fields } from "./schemas.ts";
 
 // The handlers keep the model in tables without schemas, indexes or TTLs. It therefore commits with
 // the writes that it describes, and no deploy changes it.

@@ -1,5 +1,5 @@
-import type { StandardSchema } from "../../../../packages/rpc/src/index.js";
-import type { Build, FieldKind, InputKind } from "./generate-deploys.js";
+import type { StandardSchema } from "../../../../packages/rpc/src/index.ts";
+import type { Build, FieldKind, InputKind } from "./generate-deploys.ts";
 
 /** An object's fields. An array holds the shape of its elements. */
 export interface Shape {

@@ -4,8 +4,8 @@ import {
   type Replicated,
   type StateMachine,
   type TypedCommandOptions,
-} from "../../../../packages/core/src/index.js";
-import { readState } from "../typed/read-state.js";
+} from "../../../../packages/core/src/index.ts";
+import { readState } from "../typed/read-state.ts";
 
 export interface Append {
   /** Contains no space. */

@@ -1,4 +1,4 @@
-import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
 
 /**
  * Checks a journal against its callers. A word is `CALLER/NUMBER`, where each caller counts its

@@ -1,15 +1,15 @@
-import { isCoreError, type StateMachine } from "../../../../packages/core/src/index.js";
-import { hashKey } from "../../../../packages/core/src/machines/typed/key-record.js";
-import type { KeyTable } from "../../../../packages/core/src/machines/typed/key-table.js";
-import { getExecutorHooks } from "../../../../packages/core/src/types/executor-hooks.js";
-import { Rollout } from "../../../../packages/testkit/simulator/src/cluster/rollout.js";
-import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.js";
-import type { Service } from "../with-backup.js";
-import { handWrittenJournal, typedJournal } from "./journal.js";
-import { OrderChecker } from "./order-checker.js";
-import { keys, OrderedCallers } from "./ordered-callers.js";
+import { isCoreError, type StateMachine } from "../../../../packages/core/src/index.ts";
+import { hashKey } from "../../../../packages/core/src/machines/typed/key-record.ts";
+import type { KeyTable } from "../../../../packages/core/src/machines/typed/key-table.ts";
+import { getExecutorHooks } from "../../../../packages/core/src/types/executor-hooks.ts";
+import { Rollout } from "../../../../packages/testkit/simulator/src/cluster/rollout.ts";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.ts";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.ts";
+import type { Service } from "../with-backup.ts";
+import { handWrittenJournal, typedJournal } from "./journal.ts";
+import { OrderChecker } from "./order-checker.ts";
+import { keys, OrderedCallers } from "./ordered-callers.ts";
 
 /** Returns the keys that a replica would recognize. It may have been restored from a backup. */
 function listKnownKeys(machine: StateMachine): string[] {

@@ -3,25 +3,25 @@ import {
   isRejection,
   type Node,
   type Replicated,
-} from "../../../../packages/core/src/index.js";
-import { proposeMethod } from "../../../../packages/core/src/protocol/methods.js";
-import { RetryTimers } from "../../../../packages/core/src/protocol/retry-timers.js";
-import { ClientSession } from "../../../../packages/core/src/protocol/session.js";
-import { onAbort, sleep } from "../../../../packages/internal/common/src/index.js";
-import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.js";
-import type { SimulatedMember } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.js";
+} from "../../../../packages/core/src/index.ts";
+import { proposeMethod } from "../../../../packages/core/src/protocol/methods.ts";
+import { RetryTimers } from "../../../../packages/core/src/protocol/retry-timers.ts";
+import { ClientSession } from "../../../../packages/core/src/protocol/session.ts";
+import { onAbort, sleep } from "../../../../packages/internal/common/src/index.ts";
+import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.ts";
+import type { SimulatedMember } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.ts";
 import {
   getStack,
   OracleViolation,
-} from "../../../../packages/testkit/simulator/src/oracles/violation.js";
+} from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
 import type {
   SideTask,
   SideTaskContext,
-} from "../../../../packages/testkit/simulator/src/service/service.js";
-import type { SimulatedProcess } from "../../../../packages/testkit/testing/src/index.js";
-import { connectClient, type RemoteClient } from "../typed/connect-client.js";
-import type { Append, Journal } from "./journal.js";
-import type { OrderChecker } from "./order-checker.js";
+} from "../../../../packages/testkit/simulator/src/service/service.ts";
+import type { SimulatedProcess } from "../../../../packages/testkit/testing/src/index.ts";
+import { connectClient, type RemoteClient } from "../typed/connect-client.ts";
+import type { Append, Journal } from "./journal.ts";
+import type { OrderChecker } from "./order-checker.ts";
 
 interface Caller {
   readonly name: string;

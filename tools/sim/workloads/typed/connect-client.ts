@@ -1,8 +1,8 @@
-import { type Client, createClient } from "../../../../packages/core/src/index.js";
-import { noopLogger } from "../../../../packages/internal/common/src/index.js";
-import type { RunContext } from "../../../../packages/testkit/simulator/src/cluster/fleet.js";
-import { finalMembers } from "../../../../packages/testkit/simulator/src/run/convergence.js";
-import type { SimulatedProcess } from "../../../../packages/testkit/testing/src/index.js";
+import { type Client, createClient } from "../../../../packages/core/src/index.ts";
+import { noopLogger } from "../../../../packages/internal/common/src/index.ts";
+import type { RunContext } from "../../../../packages/testkit/simulator/src/cluster/fleet.ts";
+import { finalMembers } from "../../../../packages/testkit/simulator/src/run/convergence.ts";
+import type { SimulatedProcess } from "../../../../packages/testkit/testing/src/index.ts";
 
 export interface RemoteClient {
   readonly client: Client;

@@ -4,9 +4,9 @@ import {
   defineStateMachine,
   Rejection,
   type StateMachineDefinition,
-} from "../../../../packages/core/src/index.js";
-import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
-import { type Collections, changeCollections, createCollections } from "./collections.js";
+} from "../../../../packages/core/src/index.ts";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.ts";
+import { type Collections, changeCollections, createCollections } from "./collections.ts";
 
 /** One release of the ledger. */
 export interface Build {

@@ -5,18 +5,18 @@ import {
   Rejection,
   type Replicated,
   type SessionCallOptions,
-} from "../../../../packages/core/src/index.js";
-import { sleep } from "../../../../packages/internal/common/src/index.js";
-import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.js";
-import type { SimulatedMember } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.js";
-import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
+} from "../../../../packages/core/src/index.ts";
+import { sleep } from "../../../../packages/internal/common/src/index.ts";
+import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.ts";
+import type { SimulatedMember } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.ts";
+import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
 import type {
   SideTask,
   SideTaskContext,
-} from "../../../../packages/testkit/simulator/src/service/service.js";
-import { createRandom, type SeededRandom } from "../../../../packages/testkit/testing/src/index.js";
-import { connectClient } from "./connect-client.js";
-import { ResendChecker } from "./resend-checker.js";
+} from "../../../../packages/testkit/simulator/src/service/service.ts";
+import { createRandom, type SeededRandom } from "../../../../packages/testkit/testing/src/index.ts";
+import { connectClient } from "./connect-client.ts";
+import { ResendChecker } from "./resend-checker.ts";
 
 type Harm = "fatal" | "slow";
 /** Returns a function that sends the same bytes each time, as `again` requires. */

@@ -1,11 +1,11 @@
-import { isCoreError, type Node, type Replicated } from "../../../../packages/core/src/index.js";
-import { sleep } from "../../../../packages/internal/common/src/index.js";
-import type { SimulatedMember } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.js";
+import { isCoreError, type Node, type Replicated } from "../../../../packages/core/src/index.ts";
+import { sleep } from "../../../../packages/internal/common/src/index.ts";
+import type { SimulatedMember } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.ts";
 import type {
   SideTask,
   SideTaskContext,
-} from "../../../../packages/testkit/simulator/src/service/service.js";
-import type { SimulatedProcess } from "../../../../packages/testkit/testing/src/index.js";
+} from "../../../../packages/testkit/simulator/src/service/service.ts";
+import type { SimulatedProcess } from "../../../../packages/testkit/testing/src/index.ts";
 
 const pollMs = 100;
 /** How long a run may ignore its signal. Its node can win another election in that time. */

@@ -1,9 +1,9 @@
-import { isCoreError, type Replicated } from "../../../../packages/core/src/index.js";
-import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.js";
-import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
-import { type Build, defineLedger, type Ledger } from "./define-ledger.js";
-import type { HarmfulWrites } from "./harmful-writes.js";
+import { isCoreError, type Replicated } from "../../../../packages/core/src/index.ts";
+import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.ts";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.ts";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
+import { type Build, defineLedger, type Ledger } from "./define-ledger.ts";
+import type { HarmfulWrites } from "./harmful-writes.ts";
 
 /** Short enough that a deadline often passes while its command is in flight. */
 const maxShortTimeoutMs = 40;

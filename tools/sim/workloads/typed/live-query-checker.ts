@@ -1,10 +1,10 @@
-import { isCoreError } from "../../../../packages/core/src/index.js";
-import { sleep } from "../../../../packages/internal/common/src/index.js";
-import type { RunContext } from "../../../../packages/testkit/simulator/src/cluster/fleet.js";
-import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { SideTask } from "../../../../packages/testkit/simulator/src/service/service.js";
-import { connectClient, type RemoteClient } from "./connect-client.js";
-import { defineLedger, firstBuild } from "./define-ledger.js";
+import { isCoreError } from "../../../../packages/core/src/index.ts";
+import { sleep } from "../../../../packages/internal/common/src/index.ts";
+import type { RunContext } from "../../../../packages/testkit/simulator/src/cluster/fleet.ts";
+import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { SideTask } from "../../../../packages/testkit/simulator/src/service/service.ts";
+import { connectClient, type RemoteClient } from "./connect-client.ts";
+import { defineLedger, firstBuild } from "./define-ledger.ts";
 
 const pollMs = 50;
 

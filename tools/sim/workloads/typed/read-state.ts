@@ -2,10 +2,10 @@ import {
   cloneState,
   type Restorable,
   type StateMachine,
-} from "../../../../packages/core/src/index.js";
-import { absent } from "../../../../packages/internal/typed-state/src/index.js";
-import { PartJoiner } from "../../../../packages/internal/typed-state/src/state/snapshot-parts.js";
-import { cborCodec } from "../../../../packages/rpc/src/index.js";
+} from "../../../../packages/core/src/index.ts";
+import { absent } from "../../../../packages/internal/typed-state/src/index.ts";
+import { PartJoiner } from "../../../../packages/internal/typed-state/src/state/snapshot-parts.ts";
+import { cborCodec } from "../../../../packages/rpc/src/index.ts";
 
 const partCodec = cborCodec({ trusted: true });
 

@@ -1,9 +1,9 @@
-import { isCoreError } from "../../../../packages/core/src/index.js";
-import { isDefiniteFailure } from "../../../../packages/testkit/simulator/src/cluster/calls.js";
-import type { RunContext } from "../../../../packages/testkit/simulator/src/cluster/fleet.js";
-import type { SimulatedMember } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.js";
-import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { SimulatedProcess } from "../../../../packages/testkit/testing/src/index.js";
+import { isCoreError } from "../../../../packages/core/src/index.ts";
+import { isDefiniteFailure } from "../../../../packages/testkit/simulator/src/cluster/calls.ts";
+import type { RunContext } from "../../../../packages/testkit/simulator/src/cluster/fleet.ts";
+import type { SimulatedMember } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.ts";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { SimulatedProcess } from "../../../../packages/testkit/testing/src/index.ts";
 
 /** The cluster at the moment when a command ended a process in a pause. */
 interface FatalPause {

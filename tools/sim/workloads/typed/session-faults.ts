@@ -3,16 +3,16 @@ import {
   isRejection,
   type Replicated,
   type Session,
-} from "../../../../packages/core/src/index.js";
-import { callByName } from "../../../../packages/core/src/machines/typed/call-by-name.js";
-import { sleep } from "../../../../packages/internal/common/src/index.js";
-import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
+} from "../../../../packages/core/src/index.ts";
+import { callByName } from "../../../../packages/core/src/machines/typed/call-by-name.ts";
+import { sleep } from "../../../../packages/internal/common/src/index.ts";
+import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
 import type {
   SideTask,
   SideTaskContext,
-} from "../../../../packages/testkit/simulator/src/service/service.js";
-import { connectClient, type RemoteClient } from "./connect-client.js";
-import type { BeforeRetry } from "./ledger-writer.js";
+} from "../../../../packages/testkit/simulator/src/service/service.ts";
+import { connectClient, type RemoteClient } from "./connect-client.ts";
+import type { BeforeRetry } from "./ledger-writer.ts";
 
 const maxPauseMs = 1_000;
 

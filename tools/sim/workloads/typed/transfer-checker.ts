@@ -1,12 +1,12 @@
-import { isCoreError } from "../../../../packages/core/src/index.js";
-import { sleep } from "../../../../packages/internal/common/src/index.js";
-import { isLaneError } from "../../../../packages/shipping-lane/src/index.js";
-import type { RunContext } from "../../../../packages/testkit/simulator/src/cluster/fleet.js";
-import type { ClientHandlers } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.js";
-import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { SideTask } from "../../../../packages/testkit/simulator/src/service/service.js";
-import type { SimulatedProcess } from "../../../../packages/testkit/testing/src/index.js";
-import { connectClient, type RemoteClient } from "./connect-client.js";
+import { isCoreError } from "../../../../packages/core/src/index.ts";
+import { sleep } from "../../../../packages/internal/common/src/index.ts";
+import { isLaneError } from "../../../../packages/shipping-lane/src/index.ts";
+import type { RunContext } from "../../../../packages/testkit/simulator/src/cluster/fleet.ts";
+import type { ClientHandlers } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.ts";
+import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { SideTask } from "../../../../packages/testkit/simulator/src/service/service.ts";
+import type { SimulatedProcess } from "../../../../packages/testkit/testing/src/index.ts";
+import { connectClient, type RemoteClient } from "./connect-client.ts";
 
 const directory = "/uploads";
 /** File sizes in bytes, from empty to several chunks. */

@@ -1,16 +1,16 @@
-import { defineStateMachine, type Replicated } from "../../../../packages/core/src/index.js";
-import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.js";
-import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
+import { defineStateMachine, type Replicated } from "../../../../packages/core/src/index.ts";
+import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.ts";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.ts";
 import {
   type StoreInput,
   type StoreOutput,
   storeModel,
-} from "../../../../packages/testkit/simulator/src/linearizability/index.js";
-import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.js";
-import type { SimulatedService } from "../../../../packages/testkit/simulator/src/service/service.js";
-import { keyValueService } from "../key-value-service.js";
-import { HarmfulWrites } from "./harmful-writes.js";
-import { readState } from "./read-state.js";
+} from "../../../../packages/testkit/simulator/src/linearizability/index.ts";
+import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.ts";
+import type { SimulatedService } from "../../../../packages/testkit/simulator/src/service/service.ts";
+import { keyValueService } from "../key-value-service.ts";
+import { HarmfulWrites } from "./harmful-writes.ts";
+import { readState } from "./read-state.ts";
 
 interface State {
   values: Record<string, string>;

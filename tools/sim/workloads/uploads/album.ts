@@ -4,9 +4,9 @@ import {
   Rejection,
   type StateMachine,
   type StateMachineDefinition,
-} from "../../../../packages/core/src/index.js";
-import { labelBytes } from "../list-copies.js";
-import { readState } from "../typed/read-state.js";
+} from "../../../../packages/core/src/index.ts";
+import { labelBytes } from "../list-copies.ts";
+import { readState } from "../typed/read-state.ts";
 
 /** Far shorter than a run, so that commands race with the deletes. */
 export const graceMs = 300;

@@ -1,15 +1,15 @@
-import { decodeEnvelope } from "../../../../packages/core/src/protocol/envelope.js";
-import type { FileEntry } from "../../../../packages/core/src/protocol/file-entry.js";
-import { FileCatalog } from "../../../../packages/core/src/replication/file-catalog.js";
-import { getExecutorHooks } from "../../../../packages/core/src/types/executor-hooks.js";
-import { Rollout } from "../../../../packages/testkit/simulator/src/cluster/rollout.js";
-import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
-import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.js";
-import { createRandom } from "../../../../packages/testkit/testing/src/index.js";
-import type { Service } from "../with-backup.js";
-import { defineAlbum, formatAlbum, listRefs } from "./album.js";
-import { Uploaders } from "./uploaders.js";
+import { decodeEnvelope } from "../../../../packages/core/src/protocol/envelope.ts";
+import type { FileEntry } from "../../../../packages/core/src/protocol/file-entry.ts";
+import { FileCatalog } from "../../../../packages/core/src/replication/file-catalog.ts";
+import { getExecutorHooks } from "../../../../packages/core/src/types/executor-hooks.ts";
+import { Rollout } from "../../../../packages/testkit/simulator/src/cluster/rollout.ts";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.ts";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
+import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.ts";
+import { createRandom } from "../../../../packages/testkit/testing/src/index.ts";
+import type { Service } from "../with-backup.ts";
+import { defineAlbum, formatAlbum, listRefs } from "./album.ts";
+import { Uploaders } from "./uploaders.ts";
 
 /**
  * Replays the log, and checks that each reference has a file after every entry. A backup or a

@@ -5,22 +5,22 @@ import {
   type Node,
   recoverCluster,
   type StateMachine,
-} from "../../../../packages/core/src/index.js";
-import { noopLogger, sleep } from "../../../../packages/internal/common/src/index.js";
-import type { RunContext } from "../../../../packages/testkit/simulator/src/cluster/fleet.js";
-import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.js";
-import type { SimulatedMember } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.js";
-import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
-import { isMembershipChange } from "../../../../packages/testkit/simulator/src/plan/kinds.js";
-import { finalMembers } from "../../../../packages/testkit/simulator/src/run/convergence.js";
-import type { SideTask } from "../../../../packages/testkit/simulator/src/service/service.js";
+} from "../../../../packages/core/src/index.ts";
+import { noopLogger, sleep } from "../../../../packages/internal/common/src/index.ts";
+import type { RunContext } from "../../../../packages/testkit/simulator/src/cluster/fleet.ts";
+import { canRetry } from "../../../../packages/testkit/simulator/src/cluster/session-client.ts";
+import type { SimulatedMember } from "../../../../packages/testkit/simulator/src/cluster/simulated-member.ts";
+import { getStack } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
+import { isMembershipChange } from "../../../../packages/testkit/simulator/src/plan/kinds.ts";
+import { finalMembers } from "../../../../packages/testkit/simulator/src/run/convergence.ts";
+import type { SideTask } from "../../../../packages/testkit/simulator/src/service/service.ts";
 import type {
   SeededRandom,
   SimulatedProcess,
-} from "../../../../packages/testkit/testing/src/index.js";
-import { CopyLister } from "../list-copies.js";
-import { connectClient, type RemoteClient } from "../typed/connect-client.js";
-import { createContent, defineAlbum, formatLabel, graceMs, listRefs, refPrefix } from "./album.js";
+} from "../../../../packages/testkit/testing/src/index.ts";
+import { CopyLister } from "../list-copies.ts";
+import { connectClient, type RemoteClient } from "../typed/connect-client.ts";
+import { createContent, defineAlbum, formatLabel, graceMs, listRefs, refPrefix } from "./album.ts";
 
 const meanPauseMs = 90;
 const maxRequests = 90;

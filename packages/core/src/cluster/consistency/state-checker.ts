@@ -1,12 +1,12 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { NodeParts } from "../../context/node-parts.js";
-import { hasDigest } from "../../replication/divergence/digest-samples.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { hasDigest } from "../../replication/divergence/digest-samples.ts";
 import {
   DivergenceDetector,
   type HashReport,
-} from "../../replication/divergence/divergence-detector.js";
-import type { Feature } from "../../types/feature.js";
-import { StateRepairer } from "./state-repairer.js";
+} from "../../replication/divergence/divergence-detector.ts";
+import type { Feature } from "../../types/feature.ts";
+import { StateRepairer } from "./state-repairer.ts";
 
 /** Compares this replica's state with those of the other members, and repairs it if it can. */
 export class StateChecker implements Feature {

@@ -2,11 +2,11 @@ import type { NodeId } from "@octopii/interfaces";
 import { type Index, listMembers, type SnapshotMetadata, type SnapshotWriter } from "@octopii/raft";
 import { isDamage, memberGroup } from "@octopii/raft-server/internal";
 import { cborCodec, defineStream, type StreamMethod } from "@octopii/rpc";
-import type { NodeParts } from "../../context/node-parts.js";
-import { toRpcError } from "../../protocol/error-mapping.js";
-import { maxCallTimeoutMs } from "../../protocol/retry.js";
-import type { DivergenceDetector } from "../../replication/divergence/divergence-detector.js";
-import { CoreError } from "../../types/errors.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { toRpcError } from "../../protocol/error-mapping.ts";
+import { maxCallTimeoutMs } from "../../protocol/retry.ts";
+import type { DivergenceDetector } from "../../replication/divergence/divergence-detector.ts";
+import { CoreError } from "../../types/errors.ts";
 
 /** Takes a snapshot at or after an index. Streams its metadata, then its bytes. */
 const stateMethod: StreamMethod<Index, SnapshotMetadata | Uint8Array> = defineStream(

@@ -1,10 +1,10 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Method } from "@octopii/rpc";
-import type { NodeParts } from "../../context/node-parts.js";
-import { defineNullaryMethod } from "../../protocol/methods.js";
-import type { Feature } from "../../types/feature.js";
-import { Handover, handoverMethod } from "./handover.js";
-import type { ReleaseLeader } from "./release-leader.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { defineNullaryMethod } from "../../protocol/methods.ts";
+import type { Feature } from "../../types/feature.ts";
+import { Handover, handoverMethod } from "./handover.ts";
+import type { ReleaseLeader } from "./release-leader.ts";
 
 /** The event loop's utilization is measured over at least this long. */
 const windowMs = 2_000;

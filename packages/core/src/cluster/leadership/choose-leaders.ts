@@ -1,4 +1,4 @@
-import type { StoredVersion, VoterCode } from "../../types/rollout.js";
+import type { StoredVersion, VoterCode } from "../../types/rollout.ts";
 
 /** Whether the state has exactly this version, and is not partly migrated to the next. */
 export const isMatching = (stored: StoredVersion, version: number): boolean =>

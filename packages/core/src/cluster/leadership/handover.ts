@@ -1,10 +1,10 @@
 import { settlesWithin } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Method } from "@octopii/rpc";
-import type { NodeParts } from "../../context/node-parts.js";
-import { defineNullaryMethod } from "../../protocol/methods.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
-import type { Alarm } from "../../types/events.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { defineNullaryMethod } from "../../protocol/methods.ts";
+import type { RaftGroup } from "../../replication/raft-group.ts";
+import type { Alarm } from "../../types/events.ts";
 
 /** Returns whether the receiving member can take over the leadership. */
 export const handoverMethod: Method<void, boolean> = defineNullaryMethod("octopii.handover");

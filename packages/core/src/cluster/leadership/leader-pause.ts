@@ -1,12 +1,12 @@
 import { maxTimerMs, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Method } from "@octopii/rpc";
-import type { NodeParts } from "../../context/node-parts.js";
-import { defineCborMethod, statusMethod } from "../../protocol/methods.js";
-import type { RunInPause } from "../../replication/executor/resend-queue.js";
-import { CoreError } from "../../types/errors.js";
-import { hasMajority } from "./has-majority.js";
-import { PauseHistory, type PauseRecord } from "./pause-history.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { defineCborMethod, statusMethod } from "../../protocol/methods.ts";
+import type { RunInPause } from "../../replication/executor/resend-queue.ts";
+import { CoreError } from "../../types/errors.ts";
+import { hasMajority } from "./has-majority.ts";
+import { PauseHistory, type PauseRecord } from "./pause-history.ts";
 
 interface Announcement extends PauseRecord {
   /** 0 ends the pause. */

@@ -1,6 +1,6 @@
-import type { NodeParts } from "../../context/node-parts.js";
-import type { Executor } from "../../replication/executor/executor.js";
-import type { Feature } from "../../types/feature.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import type { Executor } from "../../replication/executor/executor.ts";
+import type { Feature } from "../../types/feature.ts";
 
 /**
  * Makes a leader log the fields that its definition has added to a typed state. Their initial

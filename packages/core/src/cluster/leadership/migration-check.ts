@@ -1,8 +1,8 @@
 import { getErrorMessage, objectOrEmpty } from "@octopii/common";
-import type { NodeParts } from "../../context/node-parts.js";
-import type { Rollout } from "../../types/rollout.js";
-import { isMatching } from "./choose-leaders.js";
-import { getMigrationLimits } from "./leader-pause.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import type { Rollout } from "../../types/rollout.ts";
+import { isMatching } from "./choose-leaders.ts";
+import { getMigrationLimits } from "./leader-pause.ts";
 
 /** How often a failed migration is tried again, since a command may have corrected the data. */
 const retryIntervalMs = 10_000;

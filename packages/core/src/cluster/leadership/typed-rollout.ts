@@ -1,6 +1,6 @@
-import type { Executor } from "../../replication/executor/executor.js";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import type { Rollout } from "../../types/rollout.js";
+import type { Executor } from "../../replication/executor/executor.ts";
+import { CoreError, isCoreError } from "../../types/errors.ts";
+import type { Rollout } from "../../types/rollout.ts";
 
 /**
  * The rollout of a typed machine, whose migrations all run in one step. A new cluster logs its

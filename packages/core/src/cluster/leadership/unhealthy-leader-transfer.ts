@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { NodeParts } from "../../context/node-parts.js";
-import { statusMethod } from "../../protocol/methods.js";
-import { isImpaired } from "../../replication/storage-alarms.js";
-import type { Feature } from "../../types/feature.js";
-import { canApply, Handover, handoverMethod } from "./handover.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { statusMethod } from "../../protocol/methods.ts";
+import { isImpaired } from "../../replication/storage-alarms.ts";
+import type { Feature } from "../../types/feature.ts";
+import { canApply, Handover, handoverMethod } from "./handover.ts";
 
 /**
  * Moves the leadership away from a node that cannot apply commands, take a snapshot or read its

@@ -2,12 +2,12 @@ import { getBackoffMs, getErrorMessage, quoteForShell } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers, type RaftStatus } from "@octopii/raft";
 import type { TaskContext } from "@octopii/runtime";
-import type { Client } from "../../client/client.js";
-import type { NodeParts } from "../../context/node-parts.js";
-import { isCoreError } from "../../types/errors.js";
-import type { Member } from "../../types/node-options.js";
-import { type Halt, stateMachineMismatchError } from "../../types/state-machine.js";
-import type { NodeStatus } from "../../types/status.js";
+import type { Client } from "../../client/client.ts";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { isCoreError } from "../../types/errors.ts";
+import type { Member } from "../../types/node-options.ts";
+import { type Halt, stateMachineMismatchError } from "../../types/state-machine.ts";
+import type { NodeStatus } from "../../types/status.ts";
 
 /** The first and the longest delay between polls of the seed member. */
 const pollDelayMs = { initial: 500, max: 10_000 };

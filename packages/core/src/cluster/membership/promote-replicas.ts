@@ -1,13 +1,13 @@
 import { linkSignals } from "@octopii/common";
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import type { TaskContext } from "@octopii/runtime";
-import type { NodeParts } from "../../context/node-parts.js";
-import { getReplica } from "../../options/discovery.js";
-import type { AdminRequest } from "../../protocol/admin-request.js";
-import { CoreError } from "../../types/errors.js";
-import type { Member, NodeConfig } from "../../types/node-options.js";
-import type { VoterGuard } from "./voter-guard.js";
-import { fetchStatus } from "./with-client.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { getReplica } from "../../options/discovery.ts";
+import type { AdminRequest } from "../../protocol/admin-request.ts";
+import { CoreError } from "../../types/errors.ts";
+import type { Member, NodeConfig } from "../../types/node-options.ts";
+import type { VoterGuard } from "./voter-guard.ts";
+import { fetchStatus } from "./with-client.ts";
 
 /** An attempt that waits for files ends after this time, to log why and to try other learners. */
 const maxFileWaitMs = 60_000;

@@ -1,11 +1,11 @@
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
-import type { NodeParts } from "../../context/node-parts.js";
-import { toCallerError } from "../../protocol/error-mapping.js";
-import { statusMethod } from "../../protocol/methods.js";
-import { isCoreError } from "../../types/errors.js";
-import { type Feature, roundMs } from "../../types/feature.js";
-import { formatAddCommand } from "./join-cluster.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { toCallerError } from "../../protocol/error-mapping.ts";
+import { statusMethod } from "../../protocol/methods.ts";
+import { isCoreError } from "../../types/errors.ts";
+import { type Feature, roundMs } from "../../types/feature.ts";
+import { formatAddCommand } from "./join-cluster.ts";
 
 /** More rounds than an ordinary election takes. */
 const minLeaderlessRounds = 3;

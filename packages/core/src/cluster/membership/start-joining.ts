@@ -1,11 +1,11 @@
 import type { TaskContext } from "@octopii/runtime";
-import type { NodeParts } from "../../context/node-parts.js";
-import type { ClusterCreation } from "./cluster-creation.js";
-import { findCluster } from "./find-cluster.js";
-import { joinCluster } from "./join-cluster.js";
-import { promoteReplicas } from "./promote-replicas.js";
-import type { VoterGuard } from "./voter-guard.js";
-import { withClient } from "./with-client.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import type { ClusterCreation } from "./cluster-creation.ts";
+import { findCluster } from "./find-cluster.ts";
+import { joinCluster } from "./join-cluster.ts";
+import { promoteReplicas } from "./promote-replicas.ts";
+import type { VoterGuard } from "./voter-guard.ts";
+import { withClient } from "./with-client.ts";
 
 /**
  * Starts the background tasks of the options `join`, `discovery` and `autoPromote`.

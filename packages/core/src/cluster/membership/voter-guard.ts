@@ -1,8 +1,8 @@
 import { getBackoffMs } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import type { NodeParts } from "../../context/node-parts.js";
-import type { AttemptLimits } from "../../protocol/retry.js";
-import { CoreError } from "../../types/errors.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import type { AttemptLimits } from "../../protocol/retry.ts";
+import { CoreError } from "../../types/errors.ts";
 
 const minPollMs = 5;
 const maxPollMs = 200;

@@ -1,8 +1,8 @@
 import { getErrorMessage } from "@octopii/common";
 import type { PeerIdentity, Transport } from "@octopii/interfaces";
-import { type Client, createClient } from "../../client/client.js";
-import type { NodeParts } from "../../context/node-parts.js";
-import type { NodeStatus } from "../../types/status.js";
+import { type Client, createClient } from "../../client/client.ts";
+import type { NodeParts } from "../../context/node-parts.ts";
+import type { NodeStatus } from "../../types/status.ts";
 
 /** The deadline of one status request, including the dial. */
 const statusTimeoutMs = 3_000;

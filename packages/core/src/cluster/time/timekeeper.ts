@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
-import type { NodeParts } from "../../context/node-parts.js";
-import { CoreError } from "../../types/errors.js";
-import type { Feature } from "../../types/feature.js";
-import { type ClockReport, ClusterClock } from "./cluster-clock.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { CoreError } from "../../types/errors.ts";
+import type { Feature } from "../../types/feature.ts";
+import { type ClockReport, ClusterClock } from "./cluster-clock.ts";
 
 /** The part of a member's report that concerns time. */
 export interface TimeReport extends ClockReport {

@@ -1,11 +1,11 @@
 import { getErrorMessage, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { toCallerError } from "../../protocol/error-mapping.js";
-import { type HoldRequest, type HoldState, holdMethod } from "../../protocol/file-methods.js";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import type { PutProgress } from "../../types/files.js";
-import type { FileCallsHost, FilesHost } from "../files-host.js";
-import { type FileKeeper, holdPollMs } from "../keeper/file-keeper.js";
+import { toCallerError } from "../../protocol/error-mapping.ts";
+import { type HoldRequest, type HoldState, holdMethod } from "../../protocol/file-methods.ts";
+import { CoreError, isCoreError } from "../../types/errors.ts";
+import type { PutProgress } from "../../types/files.ts";
+import type { FileCallsHost, FilesHost } from "../files-host.ts";
+import { type FileKeeper, holdPollMs } from "../keeper/file-keeper.ts";
 
 export interface FileParts extends FilesHost {
   readonly files: FileKeeper;

@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
 import { orAborted, Semaphore, toAbortError } from "@octopii/common";
 import type { NodeId, Random } from "@octopii/interfaces";
-import { encodeFileEntry, orderVersion, packVersion } from "../../protocol/envelope.js";
-import { toCallerError } from "../../protocol/error-mapping.js";
+import { encodeFileEntry, orderVersion, packVersion } from "../../protocol/envelope.ts";
+import { toCallerError } from "../../protocol/error-mapping.ts";
 import {
   decodeFileResult,
   type FileContent,
@@ -11,22 +11,22 @@ import {
   getStageIndex,
   type StageEntry,
   toFileInfo,
-} from "../../protocol/file-entry.js";
-import { createExistsError } from "../../protocol/file-errors.js";
-import { deriveFileRef, uploadName } from "../../protocol/file-ref.js";
-import type { PutSource } from "../../protocol/put-source.js";
+} from "../../protocol/file-entry.ts";
+import { createExistsError } from "../../protocol/file-errors.ts";
+import { deriveFileRef, uploadName } from "../../protocol/file-ref.ts";
+import type { PutSource } from "../../protocol/put-source.ts";
 import {
   type AttemptLimits,
   maxRetryDelayMs,
   RetryState,
   withOutcome,
-} from "../../protocol/retry.js";
-import { watchProgress } from "../../protocol/watch-progress.js";
-import { maxFiles } from "../../replication/file-catalog.js";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import type { FileInfo, PutOptions, PutProgress } from "../../types/files.js";
-import { collectMajority, type FileParts, type PutLimits } from "./collect-majority.js";
-import { putInLog } from "./put-in-log.js";
+} from "../../protocol/retry.ts";
+import { watchProgress } from "../../protocol/watch-progress.ts";
+import { maxFiles } from "../../replication/file-catalog.ts";
+import { CoreError, isCoreError } from "../../types/errors.ts";
+import type { FileInfo, PutOptions, PutProgress } from "../../types/files.ts";
+import { collectMajority, type FileParts, type PutLimits } from "./collect-majority.ts";
+import { putInLog } from "./put-in-log.ts";
 
 /** The content of a put. Without `bytes`, it is in the incoming file of the put's tag. */
 type Received = Omit<FileContent, "id"> & { readonly bytes?: Uint8Array };

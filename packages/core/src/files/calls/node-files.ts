@@ -1,22 +1,22 @@
 import { linkSignals, settlesWithin } from "@octopii/common";
 import { listMembers } from "@octopii/raft";
-import type { FileBackend } from "../../protocol/create-files.js";
-import { type FileRecord, toFileInfo } from "../../protocol/file-entry.js";
-import { createNotFoundError, createUndeletableError } from "../../protocol/file-errors.js";
-import type { FileCall, FileRequest, OpenRequest } from "../../protocol/file-methods.js";
-import type { PutSource } from "../../protocol/put-source.js";
-import { type AttemptLimits, type RetryContext, RetryState } from "../../protocol/retry.js";
-import type { FileCatalog } from "../../replication/file-catalog.js";
-import { readIndexForClient } from "../../replication/read-index.js";
+import type { FileBackend } from "../../protocol/create-files.ts";
+import { type FileRecord, toFileInfo } from "../../protocol/file-entry.ts";
+import { createNotFoundError, createUndeletableError } from "../../protocol/file-errors.ts";
+import type { FileCall, FileRequest, OpenRequest } from "../../protocol/file-methods.ts";
+import type { PutSource } from "../../protocol/put-source.ts";
+import { type AttemptLimits, type RetryContext, RetryState } from "../../protocol/retry.ts";
+import type { FileCatalog } from "../../replication/file-catalog.ts";
+import { readIndexForClient } from "../../replication/read-index.ts";
 import {
   CoreError,
   closedNodeError,
   createOpenTimeoutError,
   isCoreError,
-} from "../../types/errors.js";
-import type { FileInfo, PutOptions } from "../../types/files.js";
-import type { FileParts } from "./collect-majority.js";
-import type { FilePutter } from "./file-putter.js";
+} from "../../types/errors.ts";
+import type { FileInfo, PutOptions } from "../../types/files.ts";
+import type { FileParts } from "./collect-majority.ts";
+import type { FilePutter } from "./file-putter.ts";
 
 /** Runs the calls on files that are made on this node, or sent to it by a client. */
 export class NodeFiles implements FileBackend {

@@ -3,10 +3,10 @@ import {
   type FileResult,
   maxLoggedBytes,
   type StageEntry,
-} from "../../protocol/file-entry.js";
-import type { RetryState } from "../../protocol/retry.js";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import type { FileParts } from "./collect-majority.js";
+} from "../../protocol/file-entry.ts";
+import type { RetryState } from "../../protocol/retry.ts";
+import { CoreError, isCoreError } from "../../types/errors.ts";
+import type { FileParts } from "./collect-majority.ts";
 
 /** More than an entry needs beside the content and the name. */
 const maxOverheadBytes = 384;

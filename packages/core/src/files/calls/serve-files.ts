@@ -1,9 +1,9 @@
 import { objectOrEmpty } from "@octopii/common";
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { RpcContext } from "@octopii/rpc";
-import { createFiles, type FileBackend } from "../../protocol/create-files.js";
-import { toRpcError } from "../../protocol/error-mapping.js";
-import type { FileRecord } from "../../protocol/file-entry.js";
+import { createFiles, type FileBackend } from "../../protocol/create-files.ts";
+import { toRpcError } from "../../protocol/error-mapping.ts";
+import type { FileRecord } from "../../protocol/file-entry.ts";
 import {
   type CopyRequest,
   claimsMethod,
@@ -20,15 +20,15 @@ import {
   type PutReply,
   type PutRequest,
   putFileMethod,
-} from "../../protocol/file-methods.js";
-import { refPrefix, uploadName } from "../../protocol/file-ref.js";
-import { wrapHandler } from "../../protocol/wrap-handler.js";
-import { CoreError, closedNodeError } from "../../types/errors.js";
-import type { Files, PutOptions, PutProgress } from "../../types/files.js";
-import type { NodeOperation } from "../../types/operation.js";
-import type { FileParts } from "./collect-majority.js";
-import { FilePutter } from "./file-putter.js";
-import { NodeFiles } from "./node-files.js";
+} from "../../protocol/file-methods.ts";
+import { refPrefix, uploadName } from "../../protocol/file-ref.ts";
+import { wrapHandler } from "../../protocol/wrap-handler.ts";
+import { CoreError, closedNodeError } from "../../types/errors.ts";
+import type { Files, PutOptions, PutProgress } from "../../types/files.ts";
+import type { NodeOperation } from "../../types/operation.ts";
+import type { FileParts } from "./collect-majority.ts";
+import { FilePutter } from "./file-putter.ts";
+import { NodeFiles } from "./node-files.ts";
 
 const minPulseMs = 10;
 const maxPulseMs = 60_000;

@@ -2,8 +2,8 @@ import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { freeBytes, type Semaphore, writeU32 } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
-import { crcBytes, encodeTable, getInitialCrc, pieceBytes, piecesPerBlock } from "./blocks.js";
-import type { SpaceClaim } from "./space-budget.js";
+import { crcBytes, encodeTable, getInitialCrc, pieceBytes, piecesPerBlock } from "./blocks.ts";
+import type { SpaceClaim } from "./space-budget.ts";
 
 /** The writers that keep the disk busy share this many queued pieces, and as many being written. */
 const sharedPieces = 128;

@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { freeBytes, readU32, writeU32 } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
-import { type FileContent, getTag } from "../../protocol/file-entry.js";
+import { type FileContent, getTag } from "../../protocol/file-entry.ts";
 
 // The file's SHA-256 cannot verify a range. In a copy, each block is therefore followed by its
 // CRC-32, as a little-endian u32. The last block may be shorter.

@@ -1,11 +1,11 @@
 import { getErrorCode, getErrorMessage, ifMissing, Semaphore } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
-import { type FileContent, getStageIndex, getTag, isFileId } from "../../protocol/file-entry.js";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import { BlockWriter, type BlockWriterSettings, type DiskLoad } from "./block-writer.js";
-import { BlockReader, measureCopy, pieceBytes } from "./blocks.js";
-import { FolderSyncer } from "./folder-syncer.js";
-import { SpaceBudget } from "./space-budget.js";
+import { type FileContent, getStageIndex, getTag, isFileId } from "../../protocol/file-entry.ts";
+import { CoreError, isCoreError } from "../../types/errors.ts";
+import { BlockWriter, type BlockWriterSettings, type DiskLoad } from "./block-writer.ts";
+import { BlockReader, measureCopy, pieceBytes } from "./blocks.ts";
+import { FolderSyncer } from "./folder-syncer.ts";
+import { SpaceBudget } from "./space-budget.ts";
 
 /** The folder of a data directory that has the copies of the replicated files. */
 export const blobsFolder = "blobs";

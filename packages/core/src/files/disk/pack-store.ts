@@ -3,9 +3,9 @@ import { crc32 } from "node:zlib";
 import { getErrorCode, ifMissing, readU32, writeU32 } from "@octopii/common";
 import type { File, FileSystem } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
-import type { FileContent } from "../../protocol/file-entry.js";
-import type { CopyStore } from "./copy-store.js";
-import type { FolderSyncer } from "./folder-syncer.js";
+import type { FileContent } from "../../protocol/file-entry.ts";
+import type { CopyStore } from "./copy-store.ts";
+import type { FolderSyncer } from "./folder-syncer.ts";
 
 /** The packs that a start reads, or a removal rewrites, at once. */
 const maxConcurrentPacks = 4;

@@ -1,6 +1,6 @@
 import type { FileSystem } from "@octopii/interfaces";
-import { getMinFreeBytes, minFreeInodes } from "../../options/min-free-space.js";
-import { CoreError } from "../../types/errors.js";
+import { getMinFreeBytes, minFreeInodes } from "../../options/min-free-space.ts";
+import { CoreError } from "../../types/errors.ts";
 
 interface Settings {
   readonly fileSystem: FileSystem;

@@ -1,7 +1,7 @@
 import type { Index } from "@octopii/raft";
-import type { FileCatalog } from "../../replication/file-catalog.js";
-import type { CopyStore } from "../disk/copy-store.js";
-import type { PackStore } from "../disk/pack-store.js";
+import type { FileCatalog } from "../../replication/file-catalog.ts";
+import type { CopyStore } from "../disk/copy-store.ts";
+import type { PackStore } from "../disk/pack-store.ts";
 
 /** The removals that run at once, and share the fsyncs of their folders. */
 const batchSize = 64;

@@ -2,14 +2,14 @@ import { getErrorCode, getErrorMessage, linkSignals, sleep } from "@octopii/comm
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
-import { toCallerError } from "../../protocol/error-mapping.js";
-import type { FileContent } from "../../protocol/file-entry.js";
-import { type CopyRequest, copyMethod, type WantedFile } from "../../protocol/file-methods.js";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import { blockBytes } from "../disk/blocks.js";
-import type { CopyStore } from "../disk/copy-store.js";
-import type { FilesHost } from "../files-host.js";
-import type { CopyCleaner } from "./copy-cleaner.js";
+import { toCallerError } from "../../protocol/error-mapping.ts";
+import type { FileContent } from "../../protocol/file-entry.ts";
+import { type CopyRequest, copyMethod, type WantedFile } from "../../protocol/file-methods.ts";
+import { CoreError, isCoreError } from "../../types/errors.ts";
+import { blockBytes } from "../disk/blocks.ts";
+import type { CopyStore } from "../disk/copy-store.ts";
+import type { FilesHost } from "../files-host.ts";
+import type { CopyCleaner } from "./copy-cleaner.ts";
 
 interface ReadOptions {
   readonly start?: number;

@@ -1,7 +1,7 @@
 import { minFreedBytes, type RateLimit, sleep } from "@octopii/common";
-import { type HandOver, handOver, splitBytes } from "../../protocol/file-methods.js";
-import { blockBytes } from "../disk/blocks.js";
-import type { FilesHost } from "../files-host.js";
+import { type HandOver, handOver, splitBytes } from "../../protocol/file-methods.ts";
+import { blockBytes } from "../disk/blocks.ts";
+import type { FilesHost } from "../files-host.ts";
 
 /** The initial window of a stream, which a larger message would overdraw for a paused reader. */
 const maxMessageBytes = 256 * 1024;

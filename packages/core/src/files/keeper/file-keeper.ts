@@ -9,35 +9,35 @@ import {
 } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
-import { packVersion } from "../../protocol/envelope.js";
+import { packVersion } from "../../protocol/envelope.ts";
 import {
   type FileContent,
   type FileRecord,
   getStageIndex,
   maxLoggedBytes,
   toFileInfo,
-} from "../../protocol/file-entry.js";
+} from "../../protocol/file-entry.ts";
 import {
   freeEach,
   type HoldRequest,
   type HoldState,
   holdsAllMethod,
-} from "../../protocol/file-methods.js";
-import type { AttemptLimits } from "../../protocol/retry.js";
-import type { CatalogChange, FileCatalog } from "../../replication/file-catalog.js";
-import { CoreError, closedNodeError, isCoreError } from "../../types/errors.js";
-import type { Feature } from "../../types/feature.js";
-import type { FileInfo, FilesStatus } from "../../types/files.js";
-import { CopyStore } from "../disk/copy-store.js";
-import { PackStore } from "../disk/pack-store.js";
-import type { FilesHost } from "../files-host.js";
-import { CopyCleaner } from "./copy-cleaner.js";
-import { CopyReader } from "./copy-reader.js";
-import { CopySender } from "./copy-sender.js";
-import type { LogRoom } from "./log-room.js";
-import { LoggedFiles } from "./logged-files.js";
-import { type MissingFile, MissingFiles } from "./missing-files.js";
-import { Packer } from "./packer.js";
+} from "../../protocol/file-methods.ts";
+import type { AttemptLimits } from "../../protocol/retry.ts";
+import type { CatalogChange, FileCatalog } from "../../replication/file-catalog.ts";
+import { CoreError, closedNodeError, isCoreError } from "../../types/errors.ts";
+import type { Feature } from "../../types/feature.ts";
+import type { FileInfo, FilesStatus } from "../../types/files.ts";
+import { CopyStore } from "../disk/copy-store.ts";
+import { PackStore } from "../disk/pack-store.ts";
+import type { FilesHost } from "../files-host.ts";
+import { CopyCleaner } from "./copy-cleaner.ts";
+import { CopyReader } from "./copy-reader.ts";
+import { CopySender } from "./copy-sender.ts";
+import type { LogRoom } from "./log-room.ts";
+import { LoggedFiles } from "./logged-files.ts";
+import { type MissingFile, MissingFiles } from "./missing-files.ts";
+import { Packer } from "./packer.ts";
 
 /** How long `hold` waits before it responds with its progress. */
 export const holdPollMs = 200;

@@ -1,11 +1,11 @@
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
-import { getMinFreeBytes } from "../../options/min-free-space.js";
-import { packVersion } from "../../protocol/envelope.js";
-import type { Feature } from "../../types/feature.js";
-import type { DiskUsage } from "../../types/status.js";
-import type { FilesHost } from "../files-host.js";
+import { getMinFreeBytes } from "../../options/min-free-space.ts";
+import { packVersion } from "../../protocol/envelope.ts";
+import type { Feature } from "../../types/feature.ts";
+import type { DiskUsage } from "../../types/status.ts";
+import type { FilesHost } from "../files-host.ts";
 
 /** A report expires, so that a member that is down does not slow the puts. */
 const reportRounds = 5;

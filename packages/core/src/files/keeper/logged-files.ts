@@ -1,11 +1,11 @@
 import { getErrorCode } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import type { Entry, Index } from "@octopii/raft";
-import { decodeEnvelope } from "../../protocol/envelope.js";
-import { type FileContent, getStageIndex, maxLoggedBytes } from "../../protocol/file-entry.js";
-import type { AttemptLimits } from "../../protocol/retry.js";
-import type { FilesHost } from "../files-host.js";
-import type { Packer, Urgency } from "./packer.js";
+import { decodeEnvelope } from "../../protocol/envelope.ts";
+import { type FileContent, getStageIndex, maxLoggedBytes } from "../../protocol/file-entry.ts";
+import type { AttemptLimits } from "../../protocol/retry.ts";
+import type { FilesHost } from "../files-host.ts";
+import type { Packer, Urgency } from "./packer.ts";
 
 /** The entries that a snapshot reads from the log, and saves, at once. */
 const filesPerBatch = 256;

@@ -1,5 +1,5 @@
 import type { Index } from "@octopii/raft";
-import { type FileRecord, getStageIndex } from "../../protocol/file-entry.js";
+import { type FileRecord, getStageIndex } from "../../protocol/file-entry.ts";
 
 /** A file of the catalog of which this node has no intact copy. */
 export interface MissingFile {

@@ -1,11 +1,11 @@
 import { hash } from "node:crypto";
 import { copyBytes } from "@octopii/common";
 import type { Random, Timer } from "@octopii/interfaces";
-import type { FileContent } from "../../protocol/file-entry.js";
-import type { CopyStore } from "../disk/copy-store.js";
-import type { PackMember, PackStore } from "../disk/pack-store.js";
-import type { FilesHost } from "../files-host.js";
-import type { CopyCleaner } from "./copy-cleaner.js";
+import type { FileContent } from "../../protocol/file-entry.ts";
+import type { CopyStore } from "../disk/copy-store.ts";
+import type { PackMember, PackStore } from "../disk/pack-store.ts";
+import type { FilesHost } from "../files-host.ts";
+import type { CopyCleaner } from "./copy-cleaner.ts";
 
 /** These two limits bound what the removal of one file rewrites. */
 const maxPackBytes = 256 * 1024;

@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
-import { encodeFileEntry } from "../../protocol/envelope.js";
-import { type FileRecord, getTag } from "../../protocol/file-entry.js";
-import { claimsMethod } from "../../protocol/file-methods.js";
-import { type Feature, roundMs } from "../../types/feature.js";
-import type { FilesHost } from "../files-host.js";
+import { encodeFileEntry } from "../../protocol/envelope.ts";
+import { type FileRecord, getTag } from "../../protocol/file-entry.ts";
+import { claimsMethod } from "../../protocol/file-methods.ts";
+import { type Feature, roundMs } from "../../types/feature.ts";
+import type { FilesHost } from "../files-host.ts";
 
 /** Most puts end before the leader has to check them. */
 const youngRounds = 2;

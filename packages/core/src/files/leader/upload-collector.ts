@@ -1,14 +1,14 @@
 import { Semaphore, sleep, TimeShare } from "@octopii/common";
-import { encodeFileEntry, packVersion } from "../../protocol/envelope.js";
-import type { FileRecord } from "../../protocol/file-entry.js";
-import { isFileRef } from "../../protocol/file-ref.js";
-import type { AttemptLimits } from "../../protocol/retry.js";
-import type { CatalogChange, FileCatalog, FilesByName } from "../../replication/file-catalog.js";
-import { CoreError } from "../../types/errors.js";
-import type { StateFiles } from "../../types/executor-hooks.js";
-import { type Feature, roundMs } from "../../types/feature.js";
-import type { PurgedUploads } from "../../types/files.js";
-import type { FilesHost } from "../files-host.js";
+import { encodeFileEntry, packVersion } from "../../protocol/envelope.ts";
+import type { FileRecord } from "../../protocol/file-entry.ts";
+import { isFileRef } from "../../protocol/file-ref.ts";
+import type { AttemptLimits } from "../../protocol/retry.ts";
+import type { CatalogChange, FileCatalog, FilesByName } from "../../replication/file-catalog.ts";
+import { CoreError } from "../../types/errors.ts";
+import type { StateFiles } from "../../types/executor-hooks.ts";
+import { type Feature, roundMs } from "../../types/feature.ts";
+import type { PurgedUploads } from "../../types/files.ts";
+import type { FilesHost } from "../files-host.ts";
 
 /** Each new leader starts over, so the wait between a scan and its deletes must be short. */
 const maxPauseMs = 600_000;

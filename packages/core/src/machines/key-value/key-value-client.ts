@@ -1,6 +1,6 @@
 import { anObject, anything, checkArgument, checkOptions, rule } from "@octopii/common";
-import { callRules } from "../../protocol/call-rules.js";
-import type { CallOptions, QueryOptions, Replicated } from "../../types/call-options.js";
+import { callRules } from "../../protocol/call-rules.ts";
+import type { CallOptions, QueryOptions, Replicated } from "../../types/call-options.ts";
 import {
   decodeFound,
   decodeKeyPage,
@@ -8,7 +8,7 @@ import {
   type KeyPage,
   type KeyValueRequest,
   keyValueStoreName,
-} from "./key-value-codec.js";
+} from "./key-value-codec.ts";
 
 /** Options of {@link KeyValueClient.keyPage}. */
 export interface KeyPageOptions extends QueryOptions {

@@ -1,13 +1,13 @@
 import { ChunkReader, concatBytes, hashBytes, hashText, readU32, writeU32 } from "@octopii/common";
 // The package's main entry has only a CommonJS default export, which loaders treat differently.
 import { BTreeEx } from "sorted-btree/extended/index.js";
-import { boundedQueries } from "../../types/bounded-queries.js";
+import { boundedQueries } from "../../types/bounded-queries.ts";
 import {
   type ApplyContext,
   Rejection,
   type Restorable,
   type SnapshotView,
-} from "../../types/state-machine.js";
+} from "../../types/state-machine.ts";
 import {
   decodeKeyValueRequest,
   encodeFound,
@@ -15,7 +15,7 @@ import {
   type KeysRequest,
   type KeyValueRequest,
   keyValueStoreName,
-} from "./key-value-codec.js";
+} from "./key-value-codec.ts";
 
 const snapshotVersion = 1;
 const lengthsBytes = 8;

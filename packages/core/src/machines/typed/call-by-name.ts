@@ -1,6 +1,6 @@
-import type { CallOptions, Replicated } from "../../types/call-options.js";
-import { decodeResult, encodeCall, type HandlerNames } from "./call-codec.js";
-import { omitKey, type TypedCommandOptions } from "./command-options.js";
+import type { CallOptions, Replicated } from "../../types/call-options.ts";
+import { decodeResult, encodeCall, type HandlerNames } from "./call-codec.ts";
+import { omitKey, type TypedCommandOptions } from "./command-options.ts";
 
 /** Returns the names of a typed machine's commands and queries, on the serving node. */
 export async function listHandlers(

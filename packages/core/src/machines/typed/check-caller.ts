@@ -1,6 +1,6 @@
 import type { Release } from "@octopii/common";
-import { CoreError } from "../../types/errors.js";
-import type { CallRelease } from "./call-codec.js";
+import { CoreError } from "../../types/errors.ts";
+import type { CallRelease } from "./call-codec.ts";
 
 /** Returns the error that makes a caller retry, here or on another node, until its deadline. */
 export const deployWaitError = (message: string): CoreError =>

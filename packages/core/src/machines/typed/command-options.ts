@@ -1,5 +1,5 @@
 import { checkArgument, rule } from "@octopii/common";
-import type { SessionCallOptions } from "../../protocol/session-call.js";
+import type { SessionCallOptions } from "../../protocol/session-call.ts";
 
 /** Options of a typed command. */
 export interface TypedCommandOptions extends SessionCallOptions {

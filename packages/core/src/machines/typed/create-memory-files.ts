@@ -1,18 +1,18 @@
 import { hash } from "node:crypto";
 import { concatBytes, copyBytes, toAbortError } from "@octopii/common";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import { createFiles, type FileBackend } from "../../protocol/create-files.js";
-import { type FileRecord, toFileInfo } from "../../protocol/file-entry.js";
+import { createFiles, type FileBackend } from "../../protocol/create-files.ts";
+import { type FileRecord, toFileInfo } from "../../protocol/file-entry.ts";
 import {
   createExistsError,
   createNotFoundError,
   createUndeletableError,
-} from "../../protocol/file-errors.js";
-import { deriveFileRef, uploadName } from "../../protocol/file-ref.js";
-import type { PutSource } from "../../protocol/put-source.js";
-import { FileCatalog } from "../../replication/file-catalog.js";
-import type { StateFiles } from "../../types/executor-hooks.js";
-import type { Files, PutOptions } from "../../types/files.js";
+} from "../../protocol/file-errors.ts";
+import { deriveFileRef, uploadName } from "../../protocol/file-ref.ts";
+import type { PutSource } from "../../protocol/put-source.ts";
+import { FileCatalog } from "../../replication/file-catalog.ts";
+import type { StateFiles } from "../../types/executor-hooks.ts";
+import type { Files, PutOptions } from "../../types/files.ts";
 
 const chunkBytes = 64 * 1024;
 const tag = "0".repeat(16);

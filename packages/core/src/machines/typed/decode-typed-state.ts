@@ -1,5 +1,5 @@
 import { cloneState } from "@octopii/typed-state";
-import { decodeSnapshot } from "./stored-format.js";
+import { decodeSnapshot } from "./stored-format.ts";
 
 /**
  * Decodes a typed machine's snapshot to plain data, as `octopii data export` does. `state` is null

@@ -8,9 +8,9 @@ import {
   validateInput,
 } from "@octopii/common";
 import type { Access, StandardSchema } from "@octopii/interfaces";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import type { CheckAccess } from "../../types/executor-hooks.js";
-import type { Handler } from "./run-handler.js";
+import { CoreError, isCoreError } from "../../types/errors.ts";
+import type { CheckAccess } from "../../types/executor-hooks.ts";
+import type { Handler } from "./run-handler.ts";
 
 export interface DefinedHandler {
   /** Includes the schema, which is the application's code and needs the same guards. */

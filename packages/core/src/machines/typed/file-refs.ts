@@ -1,8 +1,8 @@
 import { type Delta, forEachText, splitIntoParts, weigh } from "@octopii/typed-state";
-import { findFileRefs, isFileRef } from "../../protocol/file-ref.js";
-import type { FileRefsOwner, StateFiles } from "../../types/executor-hooks.js";
-import type { ReplicatedState } from "./replicated-state.js";
-import { decodeEntry, type Schema } from "./stored-format.js";
+import { findFileRefs, isFileRef } from "../../protocol/file-ref.ts";
+import type { FileRefsOwner, StateFiles } from "../../types/executor-hooks.ts";
+import type { ReplicatedState } from "./replicated-state.ts";
+import { decodeEntry, type Schema } from "./stored-format.ts";
 
 /** A state up to this weight takes a few milliseconds to search, so a command can do that. */
 const maxSearchedWeight = 16_384;

@@ -1,7 +1,7 @@
 import { allowPatches, CallCounter, objectOrEmpty, sampleHandler } from "@octopii/common";
-import type { ExecutorHost } from "../../types/executor-hooks.js";
-import { isRejection } from "../../types/state-machine.js";
-import type { MetricSample } from "../../types/status.js";
+import type { ExecutorHost } from "../../types/executor-hooks.ts";
+import { isRejection } from "../../types/state-machine.ts";
+import type { MetricSample } from "../../types/status.ts";
 
 const errorIntervalMs = 1_000;
 const warningIntervalMs = 60_000;

@@ -5,7 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import { isObject, objectOrEmpty } from "@octopii/common";
-import { encodeCall, purgedResult } from "./call-codec.js";
+import { encodeCall, purgedResult } from "./call-codec.ts";
 
 export const keyHashBytes = 16;
 const fingerprintBytes = 16;

@@ -1,14 +1,14 @@
 import { type ChunkReader, readU32, type TimeShare } from "@octopii/common";
 import { systemClock } from "@octopii/system";
 import { expectWellFormed } from "@octopii/typed-state";
-import type { IdempotencyKeys } from "../../types/executor-hooks.js";
+import type { IdempotencyKeys } from "../../types/executor-hooks.ts";
 import {
   dropOutcome,
   getRecordCost,
   type KeyedRecord,
   keyHashBytes,
   readExpiry,
-} from "./key-record.js";
+} from "./key-record.ts";
 
 /** The definition's option `idempotency`. */
 export interface KeyLimits {

@@ -1,15 +1,15 @@
-import type { CoreErrorCode } from "../../types/errors.js";
-import { encodeFailure, isFailure } from "./call-codec.js";
+import type { CoreErrorCode } from "../../types/errors.ts";
+import { encodeFailure, isFailure } from "./call-codec.ts";
 import {
   computeFingerprint,
   encodeKeyStamp,
   getRecordCost,
   hashKey,
   readExpiry,
-} from "./key-record.js";
-import { PendingEntry } from "./pending-entries.js";
-import type { ReplicatedState } from "./replicated-state.js";
-import { addKeyStamp, type Effect, toRepeatedEffect } from "./stored-format.js";
+} from "./key-record.ts";
+import { PendingEntry } from "./pending-entries.ts";
+import type { ReplicatedState } from "./replicated-state.ts";
+import { addKeyStamp, type Effect, toRepeatedEffect } from "./stored-format.ts";
 
 /**
  * Returns the entry of a command with an idempotency key. If an applied or a pending entry has the

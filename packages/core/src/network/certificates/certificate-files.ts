@@ -6,8 +6,8 @@ import {
 } from "@octopii/certificates";
 import { getErrorMessage } from "@octopii/common";
 import type { FileSystem, TlsCredentials } from "@octopii/interfaces";
-import { configurationError } from "../../types/errors.js";
-import type { NodeConfig } from "../../types/node-options.js";
+import { configurationError } from "../../types/errors.ts";
+import type { NodeConfig } from "../../types/node-options.ts";
 
 /**
  * Returns `config` with the credentials that its secret, `certificates` or `dev` gives, if any.

@@ -2,7 +2,7 @@ import { createPrivateKey, hash, X509Certificate } from "node:crypto";
 import { checkValidity, readCertificate } from "@octopii/certificates";
 import { findPemCertificates, findPemPrivateKey } from "@octopii/common";
 import type { Clock, NodeId, TlsCredentials } from "@octopii/interfaces";
-import { configurationError } from "../../types/errors.js";
+import { configurationError } from "../../types/errors.ts";
 
 /** Completes a sentence that starts with the name of a field that is not a string. */
 export const pemTextReason: string = 'must be a string (read PEM files with the "utf8" encoding)';

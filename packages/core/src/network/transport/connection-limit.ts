@@ -1,6 +1,6 @@
 import type { Connection, Logger, NodeId } from "@octopii/interfaces";
-import type { NodeConfig } from "../../types/node-options.js";
-import { tooManyClientsCode } from "./close-codes.js";
+import type { NodeConfig } from "../../types/node-options.ts";
+import { tooManyClientsCode } from "./close-codes.ts";
 
 /** How many connections administrators may open beyond `maxClients`. */
 const adminConnections = 64;

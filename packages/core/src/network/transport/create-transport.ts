@@ -16,10 +16,10 @@ import type {
   TlsTransportOptions,
   TransportDependencies,
 } from "@octopii/interfaces";
-import { configurationError } from "../../types/errors.js";
-import type { TransportName } from "../../types/node-options.js";
-import { DualTransport } from "./dual-transport.js";
-import { quicRefusals } from "./quic-refusals.js";
+import { configurationError } from "../../types/errors.ts";
+import type { TransportName } from "../../types/node-options.ts";
+import { DualTransport } from "./dual-transport.ts";
+import { quicRefusals } from "./quic-refusals.ts";
 
 /** Options of {@link createTransport}. With `auto`, each applies to the transports that have it. */
 export interface CreateTransportOptions extends Omit<TlsTransportOptions, "identify"> {

@@ -7,9 +7,9 @@ import type {
   Transport,
   TransportErrorCode,
 } from "@octopii/interfaces";
-import type { BaseDependencies } from "../../types/base-dependencies.js";
-import { deliverStream } from "./idle-connections.js";
-import { quicRefusals } from "./quic-refusals.js";
+import type { BaseDependencies } from "../../types/base-dependencies.ts";
+import { deliverStream } from "./idle-connections.ts";
+import { quicRefusals } from "./quic-refusals.ts";
 
 /**
  * How long QUIC may still take after TCP has connected or been refused (RFC 8305 §5). Twice the

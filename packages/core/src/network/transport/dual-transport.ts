@@ -22,8 +22,8 @@ import type {
   TransportDependencies,
 } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
-import { DualDialer } from "./dual-dialer.js";
-import { IdleConnections } from "./idle-connections.js";
+import { DualDialer } from "./dual-dialer.ts";
+import { IdleConnections } from "./idle-connections.ts";
 
 /** The parts of a {@link DualTransport}, which closes both transports. */
 export interface DualTransportDependencies extends TransportDependencies {

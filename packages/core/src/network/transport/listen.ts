@@ -7,8 +7,8 @@ import type {
   ResolveHost,
   Transport,
 } from "@octopii/interfaces";
-import { CoreError } from "../../types/errors.js";
-import type { NodeConfig } from "../../types/node-options.js";
+import { CoreError } from "../../types/errors.ts";
+import type { NodeConfig } from "../../types/node-options.ts";
 
 /** An IP address, or a name that is meant to be local. */
 const literalHostPattern = /^[\d.]+$|:|localhost|loopback/i;

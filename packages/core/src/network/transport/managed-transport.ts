@@ -9,13 +9,13 @@ import type {
   Timer,
   TlsCredentials,
 } from "@octopii/interfaces";
-import type { BaseDependencies } from "../../types/base-dependencies.js";
-import { configurationError, isCoreError } from "../../types/errors.js";
-import type { NodeConfig } from "../../types/node-options.js";
-import { findCredentialProblems, getAuthorityFingerprints } from "../certificates/credentials.js";
-import { watchSecretFile } from "../certificates/watch-secret-file.js";
-import { reservedConnections } from "./connection-limit.js";
-import { createTransport } from "./create-transport.js";
+import type { BaseDependencies } from "../../types/base-dependencies.ts";
+import { configurationError, isCoreError } from "../../types/errors.ts";
+import type { NodeConfig } from "../../types/node-options.ts";
+import { findCredentialProblems, getAuthorityFingerprints } from "../certificates/credentials.ts";
+import { watchSecretFile } from "../certificates/watch-secret-file.ts";
+import { reservedConnections } from "./connection-limit.ts";
+import { createTransport } from "./create-transport.ts";
 
 type Dependencies = BaseDependencies & {
   readonly fileSystem: FileSystem;

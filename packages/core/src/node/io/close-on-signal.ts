@@ -1,7 +1,7 @@
 import { checkArgument, checkOptions, describeCause, withMethods } from "@octopii/common";
 import { printToStderr } from "@octopii/system";
-import type { NodeEvents } from "../../monitoring/node-event-emitter.js";
-import { type DrainableServer, drainServer } from "./drain-server.js";
+import type { NodeEvents } from "../../monitoring/node-event-emitter.ts";
+import { type DrainableServer, drainServer } from "./drain-server.ts";
 
 interface Target {
   close(): unknown;

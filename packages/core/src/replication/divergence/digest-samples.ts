@@ -1,8 +1,8 @@
 import { describeCause, findBytesError, hashBytes, hashText } from "@octopii/common";
 import type { Index } from "@octopii/raft";
-import { type ExecutorHooks, getExecutorHooks } from "../../types/executor-hooks.js";
-import type { StateMachine } from "../../types/state-machine.js";
-import type { Checkpoint } from "./result-hashes.js";
+import { type ExecutorHooks, getExecutorHooks } from "../../types/executor-hooks.ts";
+import type { StateMachine } from "../../types/state-machine.ts";
+import type { Checkpoint } from "./result-hashes.ts";
 
 const maxSamples = 32;
 

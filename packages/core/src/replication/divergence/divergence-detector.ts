@@ -1,8 +1,8 @@
 import type { NodeId } from "@octopii/interfaces";
 import { type Configuration, type Index, listMembers } from "@octopii/raft";
-import type { StateDivergedAlarm } from "../../types/events.js";
-import type { Alarms } from "../alarms.js";
-import type { Checkpoint } from "./result-hashes.js";
+import type { StateDivergedAlarm } from "../../types/events.ts";
+import type { Alarms } from "../alarms.ts";
+import type { Checkpoint } from "./result-hashes.ts";
 
 /** The hashes that describe one replica's history. */
 export interface ReplicaHashes {

@@ -10,8 +10,8 @@ import {
   writeU64,
 } from "@octopii/common";
 import type { Index } from "@octopii/raft";
-import type { EncodedRejection } from "../../protocol/encode-rejection.js";
-import type { CachedResult } from "../session-table.js";
+import type { EncodedRejection } from "../../protocol/encode-rejection.ts";
+import type { CachedResult } from "../session-table.ts";
 
 /** A hash of a replica after its first `count` commands. The last of them was at `index`. */
 export type Checkpoint = readonly [count: number, index: Index, hash: number];

@@ -5,11 +5,11 @@ import {
   formatCommandId,
   hasResentMark,
   removeResentMark,
-} from "../../protocol/envelope.js";
-import type { AttemptLimits } from "../../protocol/retry.js";
-import { CoreError } from "../../types/errors.js";
-import type { CheckAccess } from "../../types/executor-hooks.js";
-import { type ApplyResult, unwrapResult } from "../apply-result.js";
+} from "../../protocol/envelope.ts";
+import type { AttemptLimits } from "../../protocol/retry.ts";
+import { CoreError } from "../../types/errors.ts";
+import type { CheckAccess } from "../../types/executor-hooks.ts";
+import { type ApplyResult, unwrapResult } from "../apply-result.ts";
 
 export interface QueuedCallOwner {
   /** The command has not been applied, because the call before it has not. */

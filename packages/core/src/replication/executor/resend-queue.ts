@@ -1,5 +1,5 @@
-import { CoreError } from "../../types/errors.js";
-import type { QueuedCall } from "./queued-call.js";
+import { CoreError } from "../../types/errors.ts";
+import type { QueuedCall } from "./queued-call.ts";
 
 /** Bounds the size of an announcement, and what each voter remembers of it. */
 const maxPauseCalls = 1_024;

@@ -1,6 +1,6 @@
 import { runDetached, runWatched } from "@octopii/common";
-import { CoreError } from "../../types/errors.js";
-import type { ExecutorHooks, RunContained } from "../../types/executor-hooks.js";
+import { CoreError } from "../../types/errors.ts";
+import type { ExecutorHooks, RunContained } from "../../types/executor-hooks.ts";
 
 /**
  * Runs `work`, whose handlers may have stopped another node, under one watchdog. A handler that

@@ -1,11 +1,11 @@
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
-import type { NodeParts } from "../../context/node-parts.js";
-import { encodeRevoke } from "../../protocol/envelope.js";
-import { type SerialNumbers, serialNumbersMethod } from "../../protocol/methods.js";
-import type { AttemptLimits } from "../../protocol/retry.js";
-import { parseSerialNumber } from "../../protocol/serial-number.js";
-import { unwrapResult } from "../../replication/apply-result.js";
-import { CoreError } from "../../types/errors.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { encodeRevoke } from "../../protocol/envelope.ts";
+import { type SerialNumbers, serialNumbersMethod } from "../../protocol/methods.ts";
+import type { AttemptLimits } from "../../protocol/retry.ts";
+import { parseSerialNumber } from "../../protocol/serial-number.ts";
+import { unwrapResult } from "../../replication/apply-result.ts";
+import { CoreError } from "../../types/errors.ts";
 
 /** Bounds the list, which every snapshot and checkpoint contains. */
 const maxRevokedCertificates = 10_000;

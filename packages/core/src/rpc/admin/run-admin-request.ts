@@ -1,18 +1,18 @@
 import type { RpcContext } from "@octopii/rpc";
-import { withReadmission } from "../../cluster/membership/promote-replicas.js";
-import type { Lifecycle } from "../../context/lifecycle.js";
-import { type AuditedCall, audit } from "../../permissions/audit.js";
+import { withReadmission } from "../../cluster/membership/promote-replicas.ts";
+import type { Lifecycle } from "../../context/lifecycle.ts";
+import { type AuditedCall, audit } from "../../permissions/audit.ts";
 import {
   type AdminRequest,
   adminMethod,
   findAdminRequestError,
   isIdempotent,
-} from "../../protocol/admin-request.js";
-import { type AttemptLimits, RetryState } from "../../protocol/retry.js";
-import type { CallOptions } from "../../types/call-options.js";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import { getForwardedCaller } from "../forwarder.js";
-import { type AdminParts, runOnLeader } from "./run-on-leader.js";
+} from "../../protocol/admin-request.ts";
+import { type AttemptLimits, RetryState } from "../../protocol/retry.ts";
+import type { CallOptions } from "../../types/call-options.ts";
+import { CoreError, isCoreError } from "../../types/errors.ts";
+import { getForwardedCaller } from "../forwarder.ts";
+import { type AdminParts, runOnLeader } from "./run-on-leader.ts";
 
 const argumentNames: readonly string[] = ["id", "newId", "address", "index", "serialNumber"];
 

@@ -1,18 +1,18 @@
 import { describeCause, isObject } from "@octopii/common";
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import { type Index, listMembers, type RaftNode, type RaftStatus } from "@octopii/raft";
-import type { VoterGuard } from "../../cluster/membership/voter-guard.js";
-import type { Timekeeper } from "../../cluster/time/timekeeper.js";
-import type { NodeParts } from "../../context/node-parts.js";
-import type { AdminRequest } from "../../protocol/admin-request.js";
-import { backupOffEntry, encodeNonce, encodeSkip } from "../../protocol/envelope.js";
-import { statusMethod } from "../../protocol/methods.js";
-import type { AttemptLimits } from "../../protocol/retry.js";
-import { unwrapResult } from "../../replication/apply-result.js";
-import type { RunningBackup } from "../../types/backup-extension.js";
-import { CoreError } from "../../types/errors.js";
-import type { Forwarder } from "../forwarder.js";
-import { revokeOnLeader } from "./revoke-certificate.js";
+import type { VoterGuard } from "../../cluster/membership/voter-guard.ts";
+import type { Timekeeper } from "../../cluster/time/timekeeper.ts";
+import type { NodeParts } from "../../context/node-parts.ts";
+import type { AdminRequest } from "../../protocol/admin-request.ts";
+import { backupOffEntry, encodeNonce, encodeSkip } from "../../protocol/envelope.ts";
+import { statusMethod } from "../../protocol/methods.ts";
+import type { AttemptLimits } from "../../protocol/retry.ts";
+import { unwrapResult } from "../../replication/apply-result.ts";
+import type { RunningBackup } from "../../types/backup-extension.ts";
+import { CoreError } from "../../types/errors.ts";
+import type { Forwarder } from "../forwarder.ts";
+import { revokeOnLeader } from "./revoke-certificate.ts";
 
 /**
  * How long to wait for another member's status, so that a member that is down does not block a

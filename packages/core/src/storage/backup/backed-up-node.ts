@@ -1,21 +1,21 @@
 import { resolveRaftNodeOptions } from "@octopii/raft/internal";
 import { readIdentity } from "@octopii/raft-server/internal";
-import type { StateChecker } from "../../cluster/consistency/state-checker.js";
-import type { Timekeeper } from "../../cluster/time/timekeeper.js";
-import type { NodeContext } from "../../context/node-context.js";
-import type { NodeParts } from "../../context/node-parts.js";
-import type { FileKeeper } from "../../files/keeper/file-keeper.js";
-import { decodeEnvelope, encodeNonce } from "../../protocol/envelope.js";
-import { toBackedUpEntry } from "../../protocol/file-entry.js";
-import type { BackedUpNode } from "../../types/backup-extension.js";
-import type { Feature } from "../../types/feature.js";
-import { expectSpaceForFile } from "../space/expect-space.js";
+import type { StateChecker } from "../../cluster/consistency/state-checker.ts";
+import type { Timekeeper } from "../../cluster/time/timekeeper.ts";
+import type { NodeContext } from "../../context/node-context.ts";
+import type { NodeParts } from "../../context/node-parts.ts";
+import type { FileKeeper } from "../../files/keeper/file-keeper.ts";
+import { decodeEnvelope, encodeNonce } from "../../protocol/envelope.ts";
+import { toBackedUpEntry } from "../../protocol/file-entry.ts";
+import type { BackedUpNode } from "../../types/backup-extension.ts";
+import type { Feature } from "../../types/feature.ts";
+import { expectSpaceForFile } from "../space/expect-space.ts";
 import {
   openOldestSnapshot,
   openSnapshotBackup,
   takeSnapshot,
   waitForConfirmation,
-} from "./snapshot-backup.js";
+} from "./snapshot-backup.ts";
 
 /** The parts and features of a node that a backup needs. */
 export interface BackupParts extends NodeParts {

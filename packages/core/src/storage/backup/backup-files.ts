@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { ChunkReader, concatBytes, getErrorMessage } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
-import type { FileContent, FileRecord } from "../../protocol/file-entry.js";
-import type { BackupFiles } from "../../types/backup.js";
+import type { FileContent, FileRecord } from "../../protocol/file-entry.ts";
+import type { BackupFiles } from "../../types/backup.ts";
 
 // The replicated files follow a backup's snapshot, in the order of its catalog, which has their
 // sizes and checksums. Each is cut into blocks, and each block starts with `blockMark`. `lostMark`

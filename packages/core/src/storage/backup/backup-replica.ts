@@ -9,20 +9,20 @@ import {
 } from "@octopii/raft";
 import { decodeConfigurationChange } from "@octopii/raft/internal";
 import { AddressBook, encodeSnapshotFile } from "@octopii/raft-server/internal";
-import { decodeEnvelope, encodePlain } from "../../protocol/envelope.js";
-import { type BackedUpEntry, type FileRecord, toBackedUpEntry } from "../../protocol/file-entry.js";
-import { splitBytes } from "../../protocol/file-methods.js";
-import { adaptForRaft } from "../../replication/raft-adapter.js";
-import { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
-import type { BackupInfo } from "../../types/backup.js";
-import { configurationError } from "../../types/errors.js";
+import { decodeEnvelope, encodePlain } from "../../protocol/envelope.ts";
+import { type BackedUpEntry, type FileRecord, toBackedUpEntry } from "../../protocol/file-entry.ts";
+import { splitBytes } from "../../protocol/file-methods.ts";
+import { adaptForRaft } from "../../replication/raft-adapter.ts";
+import { ReplicatedStateMachine } from "../../replication/replicated-state-machine.ts";
+import type { BackupInfo } from "../../types/backup.ts";
+import { configurationError } from "../../types/errors.ts";
 import {
   type EmbeddedStateMachine,
   type Halt,
   listBatchProblems,
   stateMachineMismatchError,
-} from "../../types/state-machine.js";
-import { encodeManifest, type Manifest, streamBackup } from "./backup-format.js";
+} from "../../types/state-machine.ts";
+import { encodeManifest, type Manifest, streamBackup } from "./backup-format.ts";
 
 /** The size limit of a chunk in a snapshot file. */
 const maxChunkBytes = 256 * 1024;

@@ -1,25 +1,25 @@
 import { getErrorCode, getErrorMessage, getParentDirectory, orAborted } from "@octopii/common";
 import type { RpcRouter } from "@octopii/rpc";
-import { type BackupMessages, writeBackup } from "../../client/write-backup.js";
-import type { Lifecycle } from "../../context/lifecycle.js";
-import type { NodeContext } from "../../context/node-context.js";
-import { toCallerError, toRpcError } from "../../protocol/error-mapping.js";
-import type { FileRecord } from "../../protocol/file-entry.js";
-import { backupMethod, historyMethod } from "../../protocol/methods.js";
-import { maxCallTimeoutMs, RetryState } from "../../protocol/retry.js";
-import { readIndexForClient } from "../../replication/read-index.js";
-import type { BackupInfo, BackupOptions, BackupTarget } from "../../types/backup.js";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import { expectSpaceForFile, expectSpaceForSnapshot } from "../space/expect-space.js";
-import { type BackupParts, createBackedUpNode } from "./backed-up-node.js";
-import { describeFiles, encodeFiles, LostFileError, measureFiles } from "./backup-files.js";
+import { type BackupMessages, writeBackup } from "../../client/write-backup.ts";
+import type { Lifecycle } from "../../context/lifecycle.ts";
+import type { NodeContext } from "../../context/node-context.ts";
+import { toCallerError, toRpcError } from "../../protocol/error-mapping.ts";
+import type { FileRecord } from "../../protocol/file-entry.ts";
+import { backupMethod, historyMethod } from "../../protocol/methods.ts";
+import { maxCallTimeoutMs, RetryState } from "../../protocol/retry.ts";
+import { readIndexForClient } from "../../replication/read-index.ts";
+import type { BackupInfo, BackupOptions, BackupTarget } from "../../types/backup.ts";
+import { CoreError, isCoreError } from "../../types/errors.ts";
+import { expectSpaceForFile, expectSpaceForSnapshot } from "../space/expect-space.ts";
+import { type BackupParts, createBackedUpNode } from "./backed-up-node.ts";
+import { describeFiles, encodeFiles, LostFileError, measureFiles } from "./backup-files.ts";
 import {
   confirmationTimeoutMs,
   copyGroup,
   openSnapshotBackup,
   type SnapshotBackup,
   waitForConfirmation,
-} from "./snapshot-backup.js";
+} from "./snapshot-backup.ts";
 
 /** A snapshot is missing if a newer one replaced it before it was opened, which is rare. */
 const maxAttempts = 3;

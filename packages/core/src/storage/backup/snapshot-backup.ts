@@ -1,14 +1,14 @@
 import { emptyConfiguration } from "@octopii/raft";
 import { chunkOverheadBytes, encodeSnapshotFile, memberGroup } from "@octopii/raft-server/internal";
-import type { StateChecker } from "../../cluster/consistency/state-checker.js";
-import type { NodeParts } from "../../context/node-parts.js";
-import { maxCallTimeoutMs } from "../../protocol/retry.js";
-import type { FileCatalog } from "../../replication/file-catalog.js";
-import { readCatalog } from "../../replication/snapshot-layout.js";
-import type { BackupInfo, BackupMoment } from "../../types/backup.js";
-import { getExecutorHooks } from "../../types/executor-hooks.js";
-import { expectSpaceForSnapshot } from "../space/expect-space.js";
-import { encodeManifest, type Manifest } from "./backup-format.js";
+import type { StateChecker } from "../../cluster/consistency/state-checker.ts";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { maxCallTimeoutMs } from "../../protocol/retry.ts";
+import type { FileCatalog } from "../../replication/file-catalog.ts";
+import { readCatalog } from "../../replication/snapshot-layout.ts";
+import type { BackupInfo, BackupMoment } from "../../types/backup.ts";
+import { getExecutorHooks } from "../../types/executor-hooks.ts";
+import { expectSpaceForSnapshot } from "../space/expect-space.ts";
+import { encodeManifest, type Manifest } from "./backup-format.ts";
 
 /** A backup that is being produced. The consumer must read `chunks` to the end or close it. */
 export interface SnapshotBackup {

@@ -1,10 +1,10 @@
 import { adoptAuthorities } from "@octopii/raft-server/internal";
-import { loadCertificates } from "../../network/certificates/certificate-files.js";
-import { resolveNodeOptions } from "../../options/resolve-options.js";
-import { configurationError } from "../../types/errors.js";
-import type { NodeOptions } from "../../types/node-options.js";
-import { createDirectoryOwner } from "./directory-owner.js";
-import { readStorageDependencies, type StorageDependencies } from "./recover-cluster.js";
+import { loadCertificates } from "../../network/certificates/certificate-files.ts";
+import { resolveNodeOptions } from "../../options/resolve-options.ts";
+import { configurationError } from "../../types/errors.ts";
+import type { NodeOptions } from "../../types/node-options.ts";
+import { createDirectoryOwner } from "./directory-owner.ts";
+import { readStorageDependencies, type StorageDependencies } from "./recover-cluster.ts";
 
 /**
  * Makes a stopped node's data directory accept the secret or the certificate authorities in

@@ -1,8 +1,8 @@
 import { RaftServerError } from "@octopii/raft-server";
 import type { MemberLayer } from "@octopii/raft-server/internal";
-import { getAuthorityFingerprints } from "../../network/certificates/credentials.js";
-import { type NodeConfig, singleNodeCluster } from "../../types/node-options.js";
-import { stateMachineMismatchError } from "../../types/state-machine.js";
+import { getAuthorityFingerprints } from "../../network/certificates/credentials.ts";
+import { type NodeConfig, singleNodeCluster } from "../../types/node-options.ts";
+import { stateMachineMismatchError } from "../../types/state-machine.ts";
 
 /**
  * Describes the node to its member, which refuses a data directory that belongs to another one.

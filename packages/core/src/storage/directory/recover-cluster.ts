@@ -2,16 +2,16 @@ import { aFunction, checkDependencies } from "@octopii/common";
 import { type RaftRecoveryInfo, recoverRaftServer } from "@octopii/raft-server";
 import type { ResolvedStorageDependencies } from "@octopii/raft-server/internal";
 import { resolveStorageDependencies } from "@octopii/raft-server/internal";
-import { CopyStore } from "../../files/disk/copy-store.js";
-import { PackStore } from "../../files/disk/pack-store.js";
-import { loadCertificates } from "../../network/certificates/certificate-files.js";
-import type { NodeDependencies } from "../../options/dependencies.js";
-import { resolveNodeOptions } from "../../options/resolve-options.js";
-import { decodeEnvelope } from "../../protocol/envelope.js";
-import { FileCatalog } from "../../replication/file-catalog.js";
-import { readCatalog } from "../../replication/snapshot-layout.js";
-import type { NodeOptions } from "../../types/node-options.js";
-import { createDirectoryOwner } from "./directory-owner.js";
+import { CopyStore } from "../../files/disk/copy-store.ts";
+import { PackStore } from "../../files/disk/pack-store.ts";
+import { loadCertificates } from "../../network/certificates/certificate-files.ts";
+import type { NodeDependencies } from "../../options/dependencies.ts";
+import { resolveNodeOptions } from "../../options/resolve-options.ts";
+import { decodeEnvelope } from "../../protocol/envelope.ts";
+import { FileCatalog } from "../../replication/file-catalog.ts";
+import { readCatalog } from "../../replication/snapshot-layout.ts";
+import type { NodeOptions } from "../../types/node-options.ts";
+import { createDirectoryOwner } from "./directory-owner.ts";
 
 /**
  * The log that {@link recoverCluster} would keep from a stopped node. Among several surviving

@@ -1,8 +1,8 @@
-import type { NodeParts } from "../../context/node-parts.js";
-import { getStageIndex, maxLoggedBytes } from "../../protocol/file-entry.js";
-import { maxCallTimeoutMs } from "../../protocol/retry.js";
-import type { Feature } from "../../types/feature.js";
-import { estimateSnapshotBytes, expectSpaceForSnapshot } from "./expect-space.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { getStageIndex, maxLoggedBytes } from "../../protocol/file-entry.ts";
+import { maxCallTimeoutMs } from "../../protocol/retry.ts";
+import type { Feature } from "../../types/feature.ts";
+import { estimateSnapshotBytes, expectSpaceForSnapshot } from "./expect-space.ts";
 
 const entriesPerRange = 256;
 const minDeletedBytes = 1024 * 1024;

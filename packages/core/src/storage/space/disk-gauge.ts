@@ -1,6 +1,6 @@
-import type { NodeContext } from "../../context/node-context.js";
-import { getMinFreeBytes, minFreeInodes } from "../../options/min-free-space.js";
-import { getSpace } from "./expect-space.js";
+import type { NodeContext } from "../../context/node-context.ts";
+import { getMinFreeBytes, minFreeInodes } from "../../options/min-free-space.ts";
+import { getSpace } from "./expect-space.ts";
 
 /** The free space of the file system that contains a path. */
 export interface DiskSpace {

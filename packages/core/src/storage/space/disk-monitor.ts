@@ -1,16 +1,16 @@
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
-import type { NodeParts } from "../../context/node-parts.js";
-import { blobsFolder } from "../../files/disk/copy-store.js";
-import { getMinFreeBytes } from "../../options/min-free-space.js";
-import { decodeEnvelope } from "../../protocol/envelope.js";
-import { CoreError } from "../../types/errors.js";
-import { roundMs } from "../../types/feature.js";
-import type { DiskUsage } from "../../types/status.js";
-import { applicationFolder } from "../directory/application-folder.js";
-import { DiskGauge, type DiskSpace } from "./disk-gauge.js";
-import { SpaceReclaimer } from "./space-reclaimer.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { blobsFolder } from "../../files/disk/copy-store.ts";
+import { getMinFreeBytes } from "../../options/min-free-space.ts";
+import { decodeEnvelope } from "../../protocol/envelope.ts";
+import { CoreError } from "../../types/errors.ts";
+import { roundMs } from "../../types/feature.ts";
+import type { DiskUsage } from "../../types/status.ts";
+import { applicationFolder } from "../directory/application-folder.ts";
+import { DiskGauge, type DiskSpace } from "./disk-gauge.ts";
+import { SpaceReclaimer } from "./space-reclaimer.ts";
 
 /** A report expires, so that a voter that is down does not block writes. */
 const reportRounds = 5;

@@ -1,9 +1,9 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { memberGroup } from "@octopii/raft-server/internal";
-import type { NodeContext } from "../../context/node-context.js";
-import type { NodeParts } from "../../context/node-parts.js";
-import { getMinFreeBytes } from "../../options/min-free-space.js";
-import { CoreError } from "../../types/errors.js";
+import type { NodeContext } from "../../context/node-context.ts";
+import type { NodeParts } from "../../context/node-parts.ts";
+import { getMinFreeBytes } from "../../options/min-free-space.ts";
+import { CoreError } from "../../types/errors.ts";
 
 /** Kept free beside a snapshot or a rewritten log, because a full disk fails the next append. */
 export const reservedBytes: number = 128 * 1024;

@@ -1,8 +1,8 @@
-import { encodeExpireKeys, orderVersion } from "../../protocol/envelope.js";
-import type { RaftGroup } from "../../replication/raft-group.js";
-import { CoreError } from "../../types/errors.js";
-import type { IdempotencyKeys } from "../../types/executor-hooks.js";
-import { type Feature, roundMs } from "../../types/feature.js";
+import { encodeExpireKeys, orderVersion } from "../../protocol/envelope.ts";
+import type { RaftGroup } from "../../replication/raft-group.ts";
+import { CoreError } from "../../types/errors.ts";
+import type { IdempotencyKeys } from "../../types/executor-hooks.ts";
+import { type Feature, roundMs } from "../../types/feature.ts";
 
 /** The shares of the limit at which the alarm is raised and cleared. */
 const raisedShare = 0.8;

@@ -1,11 +1,11 @@
 import { ifMissing } from "@octopii/common";
 import { entryTopic, memberGroup } from "@octopii/raft-server/internal";
-import type { NodeParts } from "../../context/node-parts.js";
-import type { FileKeeper } from "../../files/keeper/file-keeper.js";
-import { encodePurge } from "../../protocol/envelope.js";
-import type { AttemptLimits, RetryContext } from "../../protocol/retry.js";
-import { CoreError, configurationError } from "../../types/errors.js";
-import { expectSpaceForSnapshot, hasSpaceForTwoSnapshots } from "./expect-space.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import type { FileKeeper } from "../../files/keeper/file-keeper.ts";
+import { encodePurge } from "../../protocol/envelope.ts";
+import type { AttemptLimits, RetryContext } from "../../protocol/retry.ts";
+import { CoreError, configurationError } from "../../types/errors.ts";
+import { expectSpaceForSnapshot, hasSpaceForTwoSnapshots } from "./expect-space.ts";
 
 const pollMs = 50;
 const maxCheckIntervalMs = 60 * 60 * 1000;

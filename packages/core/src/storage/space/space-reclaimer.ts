@@ -1,6 +1,6 @@
-import type { NodeParts } from "../../context/node-parts.js";
-import type { DiskUsage } from "../../types/status.js";
-import { reservedBytes } from "./expect-space.js";
+import type { NodeParts } from "../../context/node-parts.ts";
+import type { DiskUsage } from "../../types/status.ts";
+import { reservedBytes } from "./expect-space.ts";
 
 /** A snapshot that takes longer still completes, and still compacts the log. */
 const snapshotTimeoutMs = 60_000;

@@ -7,9 +7,9 @@ import {
   startCluster,
 } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { PauseHistory } from "../../../src/cluster/leadership/pause-history.js";
-import { createClient } from "../../../src/index.js";
-import { defineLedger } from "./ledger.js";
+import { PauseHistory } from "../../../src/cluster/leadership/pause-history.ts";
+import { createClient } from "../../../src/index.ts";
+import { defineLedger } from "./ledger.ts";
 
 const patient = { timeoutMs: 40_000 };
 

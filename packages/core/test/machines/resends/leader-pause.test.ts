@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { expect, it, vi } from "vitest";
-import { LeaderPause } from "../../../src/cluster/leadership/leader-pause.js";
+import { LeaderPause } from "../../../src/cluster/leadership/leader-pause.ts";
 
 /** Creates the pauses of node 1, the only voter. `announce` passes it another node's message. */
 function create() {

@@ -1,6 +1,6 @@
 // A node of the ledger in its own process. Some keys make its command crash or block.
 import { closeOnSignal, createNode } from "@octopii/core";
-import { defineLedger } from "./ledger.js";
+import { defineLedger } from "./ledger.ts";
 
 const crash = () => process.kill(process.pid, "SIGKILL");
 

@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { connect, isCoreError } from "../../../src/index.js";
-import { defineLedger } from "./ledger.js";
+import { connect, isCoreError } from "../../../src/index.ts";
+import { defineLedger } from "./ledger.ts";
 
 const isLong = Boolean(process.env.OCTOPII_TEST_LONG);
 const patient = { timeoutMs: 100_000 };

@@ -1,8 +1,8 @@
 import { runContained } from "@octopii/common";
 import { type ClusterSettings, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
-import { SessionTable } from "../../../src/replication/session-table.js";
-import { defineBank } from "./bank.js";
+import { SessionTable } from "../../../src/replication/session-table.ts";
+import { defineBank } from "./bank.ts";
 
 const old = defineBank(1);
 const ids = Array.from({ length: 500 }, (_, id) => id);

@@ -2,7 +2,7 @@
 import { writeSync } from "node:fs";
 import { runContained } from "@octopii/common";
 import { closeOnSignal, createNode } from "@octopii/core";
-import { defineBank } from "./bank.js";
+import { defineBank } from "./bank.ts";
 
 const { version, blockMs = 0, fault, ...options } = JSON.parse(process.argv[2] as string);
 let startedAt: number | null = null;

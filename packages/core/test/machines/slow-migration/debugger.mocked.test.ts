@@ -1,8 +1,8 @@
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
-import { defineBank } from "./bank.js";
+import { defineBank } from "./bank.ts";
 
-vi.mock("../../../../internal/common/src/io/is-debugging.js", () => ({ isDebugging: () => true }));
+vi.mock("../../../../internal/common/src/io/is-debugging.ts", () => ({ isDebugging: () => true }));
 
 it("lets a migration stop at a breakpoint for longer than its limit", async () => {
   const defaultWatchdog: object = { runContained: undefined };

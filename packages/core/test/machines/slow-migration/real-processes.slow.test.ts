@@ -7,8 +7,8 @@ import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { connect } from "../../../src/index.js";
-import { defineBank } from "./bank.js";
+import { connect } from "../../../src/index.ts";
+import { defineBank } from "./bank.ts";
 
 const isLong = Boolean(process.env.OCTOPII_TEST_LONG);
 const patient = { timeoutMs: 60_000 };

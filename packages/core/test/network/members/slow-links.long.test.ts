@@ -9,7 +9,7 @@ import {
   slowLinks,
 } from "@octopii/test-helpers/slow-link";
 import { describe, it } from "vitest";
-import type { Operations } from "./site.js";
+import type { Operations } from "./site.ts";
 
 const cluster = "test";
 const entryBytes = 500_000;

@@ -1,9 +1,9 @@
 import { setImmediate } from "node:timers/promises";
 import { concatBytes, getErrorMessage } from "@octopii/common";
 import { configurationError } from "@octopii/core/internal";
-import { isFileList } from "../file-objects.js";
-import type { BackupDestination } from "../types.js";
-import { reportMissingPackage } from "./missing-package.js";
+import { isFileList } from "../file-objects.ts";
+import type { BackupDestination } from "../types.ts";
+import { reportMissingPackage } from "./missing-package.ts";
 
 /** The keys of the age format (https://age-encryption.org/v1). */
 export interface BackupKeys {

@@ -5,9 +5,9 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import type * as Sdk from "@aws-sdk/client-s3";
 import { describeCause, noopLogger, objectOrEmpty } from "@octopii/common";
-import { DestinationError } from "../limit-operations.js";
-import { reportMissingPackage } from "./missing-package.js";
-import type { S3Location } from "./parse-s3-url.js";
+import { DestinationError } from "../limit-operations.ts";
+import { reportMissingPackage } from "./missing-package.ts";
+import type { S3Location } from "./parse-s3-url.ts";
 
 const connectionTimeoutMs = 10_000;
 /** The statuses that a retry does not change: a wrong endpoint, key, policy, bucket or server. */

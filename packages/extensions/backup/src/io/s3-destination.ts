@@ -1,10 +1,10 @@
 import { hash } from "node:crypto";
 import { Readable } from "node:stream";
 import { concatBytes, isObject } from "@octopii/common";
-import { DestinationError, sliceWithProgress } from "../limit-operations.js";
-import type { BackupDestination } from "../types.js";
-import { parseS3Url, type S3Location } from "./parse-s3-url.js";
-import { createS3Client, type S3Connection } from "./s3-client.js";
+import { DestinationError, sliceWithProgress } from "../limit-operations.ts";
+import type { BackupDestination } from "../types.ts";
+import { parseS3Url, type S3Location } from "./parse-s3-url.ts";
+import { createS3Client, type S3Connection } from "./s3-client.ts";
 
 const toOptions = (signal: AbortSignal | undefined) => (signal ? { abortSignal: signal } : {});
 

@@ -2,9 +2,9 @@ import { isCoreError } from "@octopii/core";
 import { MemoryDestination, sendThrough } from "@octopii/test-helpers/memory-destination";
 import type { SimulatedProcess } from "@octopii/testing";
 import { expect } from "vitest";
-import { type BackupHead, decodeHead, getEnd } from "../../src/backup-head.js";
-import { type BackupDestination, type ReplayOptions, replayBackup } from "../../src/index.js";
-import { createJournal, type Site } from "./site.js";
+import { type BackupHead, decodeHead, getEnd } from "../../src/backup-head.ts";
+import { type BackupDestination, type ReplayOptions, replayBackup } from "../../src/index.ts";
+import { createJournal, type Site } from "./site.ts";
 
 export const retentionMs = 30_000;
 /** A node notes the time of its writes every 100 ms, and estimates the cluster's time. */

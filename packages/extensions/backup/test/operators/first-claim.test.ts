@@ -1,11 +1,11 @@
 import { sleep } from "@octopii/common";
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { type BackupHead, encodeHead } from "../../src/backup-head.js";
-import { isEmpty } from "../../src/backup-objects.js";
-import type { BackupDestination } from "../../src/index.js";
-import { BackupChecker } from "./backup-checker.js";
-import { Site } from "./site.js";
+import { type BackupHead, encodeHead } from "../../src/backup-head.ts";
+import { isEmpty } from "../../src/backup-objects.ts";
+import type { BackupDestination } from "../../src/index.ts";
+import { BackupChecker } from "./backup-checker.ts";
+import { Site } from "./site.ts";
 
 /** `slow` finds the destination empty. While its head is in flight, `fast` backs up a write. */
 async function startRace() {

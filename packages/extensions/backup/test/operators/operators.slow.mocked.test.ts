@@ -1,9 +1,9 @@
 import { selectShard } from "@octopii/test-helpers/select-shard";
 import { it, vi } from "vitest";
-import { Scenario } from "./scenario.js";
+import { Scenario } from "./scenario.ts";
 
 // The cipher needs real time. A key still decides who owns the backup.
-vi.mock("../../src/io/encryption.js", () => ({
+vi.mock("../../src/io/encryption.ts", () => ({
   withEncryption: async (destination: unknown) => destination,
 }));
 

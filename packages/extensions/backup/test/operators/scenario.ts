@@ -3,9 +3,9 @@ import { type Node, recoverCluster, restoreBackup } from "@octopii/core";
 import { MemoryDestination, sendThrough } from "@octopii/test-helpers/memory-destination";
 import { createSimulation, type DiskImage, type SimulatedProcess } from "@octopii/testing";
 import { expect } from "vitest";
-import type { BackupDestination } from "../../src/index.js";
-import { BackupChecker, retentionMs } from "./backup-checker.js";
-import { Site } from "./site.js";
+import type { BackupDestination } from "../../src/index.ts";
+import { BackupChecker, retentionMs } from "./backup-checker.ts";
+import { Site } from "./site.ts";
 
 const stepCount = 40;
 const maxRunningSites = 3;

@@ -4,7 +4,7 @@ import type { Transport } from "@octopii/interfaces";
 import type { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { asNode, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import type { SimulatedProcess, World } from "@octopii/testing";
-import { type ContinuousBackupOptions, continuousBackup } from "../../src/index.js";
+import { type ContinuousBackupOptions, continuousBackup } from "../../src/index.ts";
 
 /** A machine whose state lists each command as `COMMAND@INDEX `, so a state shows its history. */
 export function createJournal(onChange?: () => void) {

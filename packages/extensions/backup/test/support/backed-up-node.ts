@@ -4,7 +4,7 @@ import { subscribe } from "node:diagnostics_channel";
 import { Socket } from "node:net";
 import { noopLogger } from "@octopii/common";
 import { createNode, keyValueClient, keyValueStore } from "@octopii/core";
-import { continuousBackup } from "../../src/index.js";
+import { continuousBackup } from "../../src/index.ts";
 
 /** A message to the parent process. */
 export type NodeReport =

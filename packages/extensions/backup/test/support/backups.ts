@@ -5,7 +5,7 @@ import {
   listBackups,
   type ReplayOptions,
   replayBackup,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 /** Reads the backup of a cluster of key-value stores, on a host of its own. */
 export function readBackups({ world, run }: TestCluster, destination: BackupDestination) {

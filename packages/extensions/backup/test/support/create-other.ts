@@ -1,7 +1,7 @@
 import { noopLogger } from "@octopii/common";
 import { createNode, keyValueStore, type NodeOptions } from "@octopii/core";
 import { getSystem, type TestCluster } from "@octopii/test-helpers/simulated-cluster";
-import { continuousBackup } from "../../src/index.js";
+import { continuousBackup } from "../../src/index.ts";
 
 /** Creates a single node with node 1's options, on another host with an empty disk. */
 export function createOther({ world, getOptions }: TestCluster, more: Partial<NodeOptions> = {}) {

@@ -7,8 +7,8 @@ import "@aws-sdk/client-s3";
 import "age-encryption";
 import { noopLogger } from "@octopii/common";
 import { createNode, keyValueStore, type Node, restoreBackup } from "@octopii/core";
-import { continuousBackup, replayBackup } from "../../src/index.js";
-import { serveActions } from "./process-actions.js";
+import { continuousBackup, replayBackup } from "../../src/index.ts";
+import { serveActions } from "./process-actions.ts";
 
 const options = JSON.parse(process.argv[2] as string);
 const zeros = Buffer.alloc(64 * 1024);

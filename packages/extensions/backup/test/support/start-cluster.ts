@@ -2,8 +2,8 @@ import { keyValueStore, type NodeOptions } from "@octopii/core";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { type ClusterSettings, createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { withWrites } from "@octopii/test-helpers/writes";
-import { type ContinuousBackupOptions, continuousBackup } from "../../src/index.js";
-import { readBackups } from "./backups.js";
+import { type ContinuousBackupOptions, continuousBackup } from "../../src/index.ts";
+import { readBackups } from "./backups.ts";
 
 /** Starts a simulated cluster with a continuous backup, and waits for the first upload. */
 export async function start(

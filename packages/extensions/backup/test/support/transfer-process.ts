@@ -8,8 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { crc32 } from "node:zlib";
 import { noopLogger } from "@octopii/common";
 import { connect, createNode, keyValueClient, keyValueStore, type Node } from "@octopii/core";
-import { continuousBackup } from "../../src/index.js";
-import { serveActions } from "./process-actions.js";
+import { continuousBackup } from "../../src/index.ts";
+import { serveActions } from "./process-actions.ts";
 
 export interface Transfer {
   readonly kind: "put" | "read";

@@ -10,15 +10,15 @@ import {
 import type { StateMachine } from "@octopii/core";
 import { rmSync } from "@octopii/system";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { withCluster } from "../client/cluster-command.js";
-import { integerParser } from "../command/argument-parsers.js";
-import type { Invocation } from "../command/command.js";
-import { withTemporaryDirectory } from "../data/replace-file.js";
-import { usageError } from "../errors.js";
-import { type ProgressLine, withProgress } from "../lane/progress.js";
-import { type Io, printNote } from "../terminal/output.js";
-import { showTime } from "../terminal/text.js";
-import { createReplayMachine, type ReplayPurpose } from "./create-replay-machine.js";
+import { withCluster } from "../client/cluster-command.ts";
+import { integerParser } from "../command/argument-parsers.ts";
+import type { Invocation } from "../command/command.ts";
+import { withTemporaryDirectory } from "../data/replace-file.ts";
+import { usageError } from "../errors.ts";
+import { type ProgressLine, withProgress } from "../lane/progress.ts";
+import { type Io, printNote } from "../terminal/output.ts";
+import { showTime } from "../terminal/text.ts";
+import { createReplayMachine, type ReplayPurpose } from "./create-replay-machine.ts";
 
 /** The options of {@link addMomentOptions}. */
 export interface MomentOptions {

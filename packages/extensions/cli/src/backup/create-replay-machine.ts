@@ -9,8 +9,8 @@ import {
 import type { Engine } from "@octopii/store";
 import { createStoreMachine } from "@octopii/store/admin";
 
-import { type CliError, inputError } from "../errors.js";
-import { type Io, printNote } from "../terminal/output.js";
+import { type CliError, inputError } from "../errors.ts";
+import { type Io, printNote } from "../terminal/output.ts";
 
 /** Other processes, such as a node, may be using most of a large machine's memory. */
 const maxSnapshotBytesInMemory = 256 * 1024 * 1024;

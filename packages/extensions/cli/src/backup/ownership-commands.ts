@@ -1,11 +1,11 @@
 import { deleteBackupHistory } from "@octopii/backup";
 import type { Command } from "commander";
-import { type ClusterCall, withCluster } from "../client/cluster-command.js";
-import { runChange } from "../client/requests.js";
-import { integerParser } from "../command/argument-parsers.js";
-import { toAction, toActionWith } from "../command/command.js";
-import { type Output, printResult } from "../terminal/output.js";
-import { toBackupSource } from "./backup-source.js";
+import { type ClusterCall, withCluster } from "../client/cluster-command.ts";
+import { runChange } from "../client/requests.ts";
+import { integerParser } from "../command/argument-parsers.ts";
+import { toAction, toActionWith } from "../command/command.ts";
+import { type Output, printResult } from "../terminal/output.ts";
+import { toBackupSource } from "./backup-source.ts";
 
 const claimHelp = `
 Use it after a restore, a recovery or a change of the key. The cluster starts a

@@ -1,11 +1,11 @@
 import { type BackupSource, listBackups } from "@octopii/backup";
 import { inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
 import type { Command } from "commander";
-import { toAction } from "../command/command.js";
-import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.js";
-import { showKey } from "../data/json.js";
-import { failedError } from "../errors.js";
-import type { Output } from "../terminal/output.js";
+import { toAction } from "../command/command.ts";
+import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.ts";
+import { showKey } from "../data/json.ts";
+import { failedError } from "../errors.ts";
+import type { Output } from "../terminal/output.ts";
 
 const help = `
 Use this command only when a majority of the voters have permanently lost their

@@ -1,11 +1,11 @@
 import { restoreBackup } from "@octopii/core";
 import { beginRestore } from "@octopii/core/internal";
 import type { Command } from "commander";
-import { toAction } from "../command/command.js";
-import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.js";
-import { type Output, printResult } from "../terminal/output.js";
-import { describeBackup, warnOfLostFiles } from "./backup-command.js";
-import { addMomentOptions, type MomentOptions, withBackupFile } from "./backup-source.js";
+import { toAction } from "../command/command.ts";
+import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.ts";
+import { type Output, printResult } from "../terminal/output.ts";
+import { describeBackup, warnOfLostFiles } from "./backup-command.ts";
+import { addMomentOptions, type MomentOptions, withBackupFile } from "./backup-source.ts";
 
 const help = `
 Run this command for every initial member of the new cluster, with the same

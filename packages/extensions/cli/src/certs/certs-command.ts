@@ -20,23 +20,23 @@ import {
   parseNodeId,
   parsePath,
   parseSeconds,
-} from "../command/argument-parsers.js";
-import { toAction } from "../command/command.js";
-import { fileFields, findCertificateFiles, hasCertificate } from "../config/certificate-config.js";
-import { anyConfigFields, storeFields } from "../config/client-config.js";
-import { ConfigFile } from "../config/config-file.js";
-import { readNodeVariables } from "../config/node-config.js";
-import { createSecretOption, findSecretSource, hasSecret } from "../config/secret-config.js";
-import { getKeyPairPaths, type KeyPairPaths } from "../dev/layout.js";
-import { inputError, usageError, withUsageErrors } from "../errors.js";
-import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../files/files.js";
-import { giveToDirectoryOwner, isRoot } from "../files/ownership.js";
-import { type Io, type Output, printResult } from "../terminal/output.js";
-import { checkRevocation, type RevocationFlags } from "./check-revocation.js";
-import { addRevokeCommands } from "./revoke-command.js";
-import { validateKeyHolder } from "./rotation-proof.js";
-import { addSecretCommands } from "./secret-command.js";
-import { warnOfInheritedAccess } from "./warn-of-inherited-access.js";
+} from "../command/argument-parsers.ts";
+import { toAction } from "../command/command.ts";
+import { fileFields, findCertificateFiles, hasCertificate } from "../config/certificate-config.ts";
+import { anyConfigFields, storeFields } from "../config/client-config.ts";
+import { ConfigFile } from "../config/config-file.ts";
+import { readNodeVariables } from "../config/node-config.ts";
+import { createSecretOption, findSecretSource, hasSecret } from "../config/secret-config.ts";
+import { getKeyPairPaths, type KeyPairPaths } from "../dev/layout.ts";
+import { inputError, usageError, withUsageErrors } from "../errors.ts";
+import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../files/files.ts";
+import { giveToDirectoryOwner, isRoot } from "../files/ownership.ts";
+import { type Io, type Output, printResult } from "../terminal/output.ts";
+import { checkRevocation, type RevocationFlags } from "./check-revocation.ts";
+import { addRevokeCommands } from "./revoke-command.ts";
+import { validateKeyHolder } from "./rotation-proof.ts";
+import { addSecretCommands } from "./secret-command.ts";
+import { warnOfInheritedAccess } from "./warn-of-inherited-access.ts";
 
 const help = `
 Examples:

@@ -1,11 +1,11 @@
 import { type IssuedCertificate, issueClientCertificate } from "@octopii/certificates";
 import { getErrorMessage } from "@octopii/common";
-import { runRead } from "../client/requests.js";
-import { connect, findAddresses } from "../config/client-config.js";
-import type { ConfigFile } from "../config/config-file.js";
-import { selectTransport } from "../config/select-transport.js";
-import { readTransportConfig } from "../config/transport-config.js";
-import { CliError, failedError, usageError } from "../errors.js";
+import { runRead } from "../client/requests.ts";
+import { connect, findAddresses } from "../config/client-config.ts";
+import type { ConfigFile } from "../config/config-file.ts";
+import { selectTransport } from "../config/select-transport.ts";
+import { readTransportConfig } from "../config/transport-config.ts";
+import { CliError, failedError, usageError } from "../errors.ts";
 
 /** The flags of `certs rotate` that select the cluster. */
 export interface RevocationFlags {

@@ -3,15 +3,15 @@ import { createInterface } from "node:readline";
 import { readCertificate } from "@octopii/certificates";
 import { addSerialChecksum } from "@octopii/common";
 import type { Command } from "commander";
-import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
-import { runChange, runRead } from "../client/requests.js";
-import { parsePath } from "../command/argument-parsers.js";
-import { type Invocation, toAction, toActionWith } from "../command/command.js";
-import { describeFileError } from "../config/config-file.js";
-import { inputError, usageError } from "../errors.js";
-import { readIfExists } from "../files/files.js";
-import { printResult } from "../terminal/output.js";
-import { warnOfSecret } from "./warn-of-secret.js";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.ts";
+import { runChange, runRead } from "../client/requests.ts";
+import { parsePath } from "../command/argument-parsers.ts";
+import { type Invocation, toAction, toActionWith } from "../command/command.ts";
+import { describeFileError } from "../config/config-file.ts";
+import { inputError, usageError } from "../errors.ts";
+import { readIfExists } from "../files/files.ts";
+import { printResult } from "../terminal/output.ts";
+import { warnOfSecret } from "./warn-of-secret.ts";
 
 const help = `
 Examples:

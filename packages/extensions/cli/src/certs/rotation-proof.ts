@@ -2,8 +2,8 @@ import { createPrivateKey, sign, verify, X509Certificate } from "node:crypto";
 import { closeSync, constants, fstatSync, openSync, readFileSync, type Stats } from "node:fs";
 import type { CertificateFiles } from "@octopii/certificates";
 import { findPemCertificates } from "@octopii/common";
-import { type CliError, inputError } from "../errors.js";
-import { statReplacedFile } from "../files/files.js";
+import { type CliError, inputError } from "../errors.ts";
+import { statReplacedFile } from "../files/files.ts";
 
 /**
  * Checks that root can safely rotate a certificate. A rotation copies the identity from the old

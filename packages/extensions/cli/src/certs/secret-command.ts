@@ -4,18 +4,18 @@ import { createSecret, loadSecret } from "@octopii/certificates";
 import { containsSecret, getErrorCode } from "@octopii/common";
 import { adoptSecret } from "@octopii/core";
 import { type Command, Option } from "commander";
-import { parsePath } from "../command/argument-parsers.js";
-import { toAction } from "../command/command.js";
-import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.js";
+import { parsePath } from "../command/argument-parsers.ts";
+import { toAction } from "../command/command.ts";
+import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.ts";
 import {
   createSecretOption,
   findSecretSource,
   type SecretSource,
-} from "../config/secret-config.js";
-import { inputError, usageError, withUsageErrors } from "../errors.js";
-import { makePrivateDirectory, readIfExists } from "../files/files.js";
-import { type Output, printResult } from "../terminal/output.js";
-import { warnOfInheritedAccess } from "./warn-of-inherited-access.js";
+} from "../config/secret-config.ts";
+import { inputError, usageError, withUsageErrors } from "../errors.ts";
+import { makePrivateDirectory, readIfExists } from "../files/files.ts";
+import { type Output, printResult } from "../terminal/output.ts";
+import { warnOfInheritedAccess } from "./warn-of-inherited-access.ts";
 
 const help = `
 Examples:

@@ -1,4 +1,4 @@
-import type { Io } from "../terminal/output.js";
+import type { Io } from "../terminal/output.ts";
 
 /**
  * On Windows, prints how to protect a key or secret that was just written. Windows ignores the mode

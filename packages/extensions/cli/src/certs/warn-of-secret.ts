@@ -1,6 +1,6 @@
 import { readCertificate } from "@octopii/certificates";
 import { findPemCertificates } from "@octopii/common";
-import type { ClusterCall } from "../client/cluster-command.js";
+import type { ClusterCall } from "../client/cluster-command.ts";
 
 const warning =
   'Warning: this does not exclude anyone who has the cluster\'s secret. They can still act as any member or as an admin, and a node issues a new certificate when it restarts. To exclude them, rotate the secret; see "octopii certs secret --help".\n';

@@ -1,17 +1,17 @@
 import type { Client } from "@octopii/core";
 import type { AdminClient } from "@octopii/store/admin";
 import type { Command } from "commander";
-import { parseSeconds } from "../command/argument-parsers.js";
-import type { Invocation } from "../command/command.js";
+import { parseSeconds } from "../command/argument-parsers.ts";
+import type { Invocation } from "../command/command.ts";
 import {
   addClientOptions,
   type ClientConfig,
   connect,
   connectAdminClient,
   loadClientConfig,
-} from "../config/client-config.js";
-import type { CoordinationClient } from "./coordination-client.js";
-import { defaultTimeoutMs } from "./requests.js";
+} from "../config/client-config.ts";
+import type { CoordinationClient } from "./coordination-client.ts";
+import { defaultTimeoutMs } from "./requests.ts";
 
 /** A cluster client and the options shared by all commands that use one. */
 export interface ClusterCall<Connection = Client> extends Invocation {

@@ -1,6 +1,6 @@
 import { type Client, CoreError, type NodeStatus } from "@octopii/core";
-import type { ClusterCall } from "./cluster-command.js";
-import { runRead } from "./requests.js";
+import type { ClusterCall } from "./cluster-command.ts";
+import { runRead } from "./requests.ts";
 
 /**
  * Returns the leader's status. If there is no leader, returns the status of the member with the

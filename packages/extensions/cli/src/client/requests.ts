@@ -2,7 +2,7 @@ import { getErrorCode, getErrorMessage } from "@octopii/common";
 import { CoreError, isCoreError, isRejection } from "@octopii/core";
 import { RetryState } from "@octopii/core/internal";
 import { isStoreError, StoreError } from "@octopii/store";
-import { CliError } from "../errors.js";
+import { CliError } from "../errors.ts";
 
 /** The default timeout of a command. Long enough to include an election. */
 export const defaultTimeoutMs = 10_000;

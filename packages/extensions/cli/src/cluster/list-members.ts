@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@octopii/core";
-import type { ClusterCall } from "../client/cluster-command.js";
-import { fetchLeaderStatus } from "../client/leader-status.js";
-import { defaultTimeoutMs } from "../client/requests.js";
-import { renderColumns } from "../data/row-table.js";
-import { CliError } from "../errors.js";
-import { findConfirmedLeader, getMemberState } from "../status/cluster-health.js";
-import { pollNodes, responseTimeoutMs } from "../status/status-command.js";
-import { findNewestStatus, type NodeRow } from "../status/status-table.js";
-import { printResult } from "../terminal/output.js";
+import type { ClusterCall } from "../client/cluster-command.ts";
+import { fetchLeaderStatus } from "../client/leader-status.ts";
+import { defaultTimeoutMs } from "../client/requests.ts";
+import { renderColumns } from "../data/row-table.ts";
+import { CliError } from "../errors.ts";
+import { findConfirmedLeader, getMemberState } from "../status/cluster-health.ts";
+import { pollNodes, responseTimeoutMs } from "../status/status-command.ts";
+import { findNewestStatus, type NodeRow } from "../status/status-table.ts";
+import { printResult } from "../terminal/output.ts";
 
 const pollIntervalMs = 200;
 

@@ -7,14 +7,14 @@ import {
   type NodeStatus,
 } from "@octopii/core";
 import type { Command } from "commander";
-import { warnOfSecret } from "../certs/warn-of-secret.js";
-import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
-import { fetchLeaderStatus } from "../client/leader-status.js";
-import { defaultTimeoutMs, type Limits, runChange } from "../client/requests.js";
-import { parseNodeAddress, parseNodeId } from "../command/argument-parsers.js";
-import { setDefaultAction, toActionWith } from "../command/command.js";
-import { printResult } from "../terminal/output.js";
-import { listMembers } from "./list-members.js";
+import { warnOfSecret } from "../certs/warn-of-secret.ts";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.ts";
+import { fetchLeaderStatus } from "../client/leader-status.ts";
+import { defaultTimeoutMs, type Limits, runChange } from "../client/requests.ts";
+import { parseNodeAddress, parseNodeId } from "../command/argument-parsers.ts";
+import { setDefaultAction, toActionWith } from "../command/command.ts";
+import { printResult } from "../terminal/output.ts";
+import { listMembers } from "./list-members.ts";
 
 const help = `
 Examples:

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
-import { runChange } from "../client/requests.js";
-import { toActionWith } from "../command/command.js";
-import { printResult } from "../terminal/output.js";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.ts";
+import { runChange } from "../client/requests.ts";
+import { toActionWith } from "../command/command.ts";
+import { printResult } from "../terminal/output.ts";
 
 const help = `
 Use it when "octopii status" shows the alarm timeAhead. Correct the clocks of

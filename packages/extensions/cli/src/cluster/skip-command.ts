@@ -1,10 +1,10 @@
 import type { Command } from "commander";
-import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
-import { fetchLeaderStatus } from "../client/leader-status.js";
-import { runChange } from "../client/requests.js";
-import { integerParser } from "../command/argument-parsers.js";
-import { toActionWith } from "../command/command.js";
-import { printResult } from "../terminal/output.js";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.ts";
+import { fetchLeaderStatus } from "../client/leader-status.ts";
+import { runChange } from "../client/requests.ts";
+import { integerParser } from "../command/argument-parsers.ts";
+import { toActionWith } from "../command/command.ts";
+import { printResult } from "../terminal/output.ts";
 
 const help = `
 The skipped command never takes effect on any node, including nodes that restart

@@ -1,10 +1,10 @@
 import type { Command } from "commander";
-import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
-import { fetchLeaderStatus } from "../client/leader-status.js";
-import { parseNodeId } from "../command/argument-parsers.js";
-import { toActionWith } from "../command/command.js";
-import { describeError, usageError } from "../errors.js";
-import { printResult } from "../terminal/output.js";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.ts";
+import { fetchLeaderStatus } from "../client/leader-status.ts";
+import { parseNodeId } from "../command/argument-parsers.ts";
+import { toActionWith } from "../command/command.ts";
+import { describeError, usageError } from "../errors.ts";
+import { printResult } from "../terminal/output.ts";
 
 const help = `
 Nodes take snapshots automatically as their logs grow. Use this command before

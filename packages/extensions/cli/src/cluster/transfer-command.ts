@@ -1,12 +1,12 @@
 import { CoreError, type NodeStatus } from "@octopii/core";
 import type { Command } from "commander";
-import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
-import { fetchLeaderStatus } from "../client/leader-status.js";
-import { runChange } from "../client/requests.js";
-import { parseNodeId } from "../command/argument-parsers.js";
-import { toActionWith } from "../command/command.js";
-import { printResult } from "../terminal/output.js";
-import { requireMember } from "./members-command.js";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.ts";
+import { fetchLeaderStatus } from "../client/leader-status.ts";
+import { runChange } from "../client/requests.ts";
+import { parseNodeId } from "../command/argument-parsers.ts";
+import { toActionWith } from "../command/command.ts";
+import { printResult } from "../terminal/output.ts";
+import { requireMember } from "./members-command.ts";
 
 const help = `
 The leader first brings the target up to date, so no data is lost and the

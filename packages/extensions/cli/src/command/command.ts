@@ -1,7 +1,7 @@
 import { Command } from "commander";
-import { usageError } from "../errors.js";
-import type { Io, Output } from "../terminal/output.js";
-import { suggest } from "./suggest.js";
+import { usageError } from "../errors.ts";
+import type { Io, Output } from "../terminal/output.ts";
+import { suggest } from "./suggest.ts";
 
 /** The root of all commands, which holds the state of one run. */
 export class Program extends Command {

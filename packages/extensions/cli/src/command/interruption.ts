@@ -1,5 +1,5 @@
-import { failedError } from "../errors.js";
-import { limitBlockedOutput } from "../terminal/output.js";
+import { failedError } from "../errors.ts";
+import { limitBlockedOutput } from "../terminal/output.ts";
 
 /** The IPC message that a node sends to its parent process, if it has an IPC channel. */
 export interface NodeMessage {

@@ -6,7 +6,7 @@ import {
 } from "@octopii/certificates";
 import { integer } from "@octopii/common";
 import type { TlsCredentials } from "@octopii/interfaces";
-import { type ConfigFile, describeFileError } from "./config-file.js";
+import { type ConfigFile, describeFileError } from "./config-file.ts";
 
 export const fileFields = ["certificate", "privateKey", "authorities"] as const;
 

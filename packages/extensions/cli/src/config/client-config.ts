@@ -20,30 +20,30 @@ import {
 } from "@octopii/store/admin";
 import { isDirectoryLocked } from "@octopii/system";
 import { type Command, Option } from "commander";
-import type { CoordinationClient } from "../client/coordination-client.js";
-import { parseNodeAddresses, parsePath } from "../command/argument-parsers.js";
-import { failedError, usageError } from "../errors.js";
-import { fileFields, hasCertificate, readCredentials } from "./certificate-config.js";
-import { ConfigFile, describeFileError } from "./config-file.js";
-import { nodeConfigFields, readNodeVariables } from "./node-config.js";
+import type { CoordinationClient } from "../client/coordination-client.ts";
+import { parseNodeAddresses, parsePath } from "../command/argument-parsers.ts";
+import { failedError, usageError } from "../errors.ts";
+import { fileFields, hasCertificate, readCredentials } from "./certificate-config.ts";
+import { ConfigFile, describeFileError } from "./config-file.ts";
+import { nodeConfigFields, readNodeVariables } from "./node-config.ts";
 import {
   createSecretOption,
   findSecretSource,
   hasSecret,
   issueAdminCredentials,
   loadConfiguredSecret,
-} from "./secret-config.js";
+} from "./secret-config.ts";
 import {
   createTransportOption,
   selectTransport,
   type TransportChoice,
-} from "./select-transport.js";
+} from "./select-transport.ts";
 import {
   type ClusterIdentity,
   createClusterTransport,
   readTransportConfig,
   type TransportConfig,
-} from "./transport-config.js";
+} from "./transport-config.ts";
 
 /** The settings that a client needs to connect to a cluster. */
 export interface ClientConfig extends TransportConfig, ClusterIdentity {

@@ -11,13 +11,13 @@ import {
 import { nodeOptionNames } from "@octopii/core/internal";
 import type { InvalidOption } from "@octopii/interfaces";
 import { Option } from "commander";
-import { suggest } from "../command/suggest.js";
-import { usageError } from "../errors.js";
-import { validateDirectoryOwner } from "../files/ownership.js";
-import { fileFields, readCertificatesOption } from "./certificate-config.js";
-import { ConfigFile, createConfigError } from "./config-file.js";
-import { hasSecret, readSecretSource } from "./secret-config.js";
-import { selectTransport, type TransportChoice } from "./select-transport.js";
+import { suggest } from "../command/suggest.ts";
+import { usageError } from "../errors.ts";
+import { validateDirectoryOwner } from "../files/ownership.ts";
+import { fileFields, readCertificatesOption } from "./certificate-config.ts";
+import { ConfigFile, createConfigError } from "./config-file.ts";
+import { hasSecret, readSecretSource } from "./secret-config.ts";
+import { selectTransport, type TransportChoice } from "./select-transport.ts";
 
 const paths = ["directory", "secretFile", "certificates", ...fileFields];
 /** The identity that a store gives a node that has only a directory. */

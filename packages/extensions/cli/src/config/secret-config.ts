@@ -1,10 +1,10 @@
 import { type ClusterSecret, loadSecret } from "@octopii/certificates";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { Option } from "commander";
-import { parsePath } from "../command/argument-parsers.js";
-import type { Io } from "../terminal/output.js";
-import { fileFields } from "./certificate-config.js";
-import type { ConfigFile } from "./config-file.js";
+import { parsePath } from "../command/argument-parsers.ts";
+import type { Io } from "../terminal/output.ts";
+import { fileFields } from "./certificate-config.ts";
+import type { ConfigFile } from "./config-file.ts";
 
 /** The options `secret` and `secretFile`. */
 export interface SecretSource {

@@ -5,9 +5,9 @@ import { aDuplexTransport, aTransportChoice, getErrorMessage } from "@octopii/co
 import type { TransportName } from "@octopii/core";
 import type { DuplexTransport } from "@octopii/interfaces";
 import { Option } from "commander";
-import { usageError } from "../errors.js";
-import { forceExitAfterCommand } from "../terminal/output.js";
-import { type ConfigFile, formatValue } from "./config-file.js";
+import { usageError } from "../errors.ts";
+import { forceExitAfterCommand } from "../terminal/output.ts";
+import { type ConfigFile, formatValue } from "./config-file.ts";
 
 export type TransportChoice = TransportName | DuplexTransport;
 

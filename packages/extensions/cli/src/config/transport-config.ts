@@ -7,8 +7,8 @@ import { OptionValidator } from "@octopii/common";
 import { createTransport } from "@octopii/core";
 import type { TransportOptions } from "@octopii/core/internal";
 import type { RotatingTransport, TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
-import type { ConfigFile } from "./config-file.js";
-import { selectTransport, type TransportChoice } from "./select-transport.js";
+import type { ConfigFile } from "./config-file.ts";
+import { selectTransport, type TransportChoice } from "./select-transport.ts";
 
 /** The fields of a configuration that select and tune the transport. */
 export interface TransportConfig {

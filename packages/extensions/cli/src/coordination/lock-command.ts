@@ -8,13 +8,13 @@ import {
 } from "@octopii/coordination";
 import { isStoreError } from "@octopii/store";
 import type { Command } from "commander";
-import { type StoreCall, withClient } from "../client/cluster-command.js";
-import { integerParser, parseSeconds } from "../command/argument-parsers.js";
-import { toAction } from "../command/command.js";
-import { withInterruption } from "../command/interruption.js";
-import { addClientOptions, connectLocks } from "../config/client-config.js";
-import { failedError, inputError, usageError } from "../errors.js";
-import { runGuarded } from "./run-guarded.js";
+import { type StoreCall, withClient } from "../client/cluster-command.ts";
+import { integerParser, parseSeconds } from "../command/argument-parsers.ts";
+import { toAction } from "../command/command.ts";
+import { withInterruption } from "../command/interruption.ts";
+import { addClientOptions, connectLocks } from "../config/client-config.ts";
+import { failedError, inputError, usageError } from "../errors.ts";
+import { runGuarded } from "./run-guarded.ts";
 
 const help = `
 Waiters get the lock in order of arrival. The command receives the fencing token

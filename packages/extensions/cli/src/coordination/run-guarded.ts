@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Io } from "../terminal/output.js";
+import type { Io } from "../terminal/output.ts";
 
 /** Options of {@link runGuarded}. */
 export interface GuardOptions {

@@ -4,20 +4,20 @@ import type { Client } from "@octopii/core";
 import { createDashboardHandler, type MemberReport } from "@octopii/http";
 import type { AdminClient } from "@octopii/store/admin";
 import type { Command } from "commander";
-import { isTimeoutOrUnavailable } from "../client/requests.js";
-import { parseHttpAddress } from "../command/argument-parsers.js";
-import { type Invocation, toAction } from "../command/command.js";
-import { runUntilInterrupted } from "../command/interruption.js";
+import { isTimeoutOrUnavailable } from "../client/requests.ts";
+import { parseHttpAddress } from "../command/argument-parsers.ts";
+import { type Invocation, toAction } from "../command/command.ts";
+import { runUntilInterrupted } from "../command/interruption.ts";
 import {
   addClientOptions,
   connect,
   connectAdminClient,
   loadClientConfig,
-} from "../config/client-config.js";
-import { isOtherMachine } from "../data/calls.js";
-import { oneLine } from "../errors.js";
-import { pollNodes } from "../status/status-command.js";
-import { serveDataDashboard } from "./serve-data-dashboard.js";
+} from "../config/client-config.ts";
+import { isOtherMachine } from "../data/calls.ts";
+import { oneLine } from "../errors.ts";
+import { pollNodes } from "../status/status-command.ts";
+import { serveDataDashboard } from "./serve-data-dashboard.ts";
 
 const help = `
 It shows the cluster of any state machine. For a store, it also shows tables,

@@ -1,6 +1,6 @@
 import type { RowQuery, ShownPage } from "@octopii/dashboard";
 import type { AdminClient, Row, RowSelection } from "@octopii/store/admin";
-import { parseKey, parseValue, showKey, toJson } from "../data/json.js";
+import { parseKey, parseValue, showKey, toJson } from "../data/json.ts";
 
 const pageRows = 50;
 

@@ -1,10 +1,10 @@
 import { getErrorCode } from "@octopii/common";
 import type { AdminClient, DataReader, Row, StoreDescription } from "@octopii/store/admin";
-import { type ClusterCall, withAdmin, withCluster } from "../client/cluster-command.js";
-import { runQuery } from "../client/requests.js";
-import type { Invocation } from "../command/command.js";
-import { suggest } from "../command/suggest.js";
-import { inputError } from "../errors.js";
+import { type ClusterCall, withAdmin, withCluster } from "../client/cluster-command.ts";
+import { runQuery } from "../client/requests.ts";
+import type { Invocation } from "../command/command.ts";
+import { suggest } from "../command/suggest.ts";
+import { inputError } from "../errors.ts";
 
 /** The client and options of a command that needs a running cluster. */
 export type AdminCall = ClusterCall<AdminClient>;

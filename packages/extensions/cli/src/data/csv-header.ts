@@ -1,13 +1,13 @@
 import { getErrorMessage } from "@octopii/common";
-import { show, showValue } from "./json.js";
-import { listNamedFields, type RecordMapping } from "./records.js";
+import { show, showValue } from "./json.ts";
+import { listNamedFields, type RecordMapping } from "./records.ts";
 import {
   type CsvRecord,
   decodeFields,
   type InputFile,
   SplitError,
   splitCsv,
-} from "./split-file.js";
+} from "./split-file.ts";
 
 /** The line of a CSV file that names its columns. */
 export interface CsvHeader {

@@ -7,16 +7,16 @@ import {
   type RowDifference,
   type TableRange,
 } from "@octopii/store/admin";
-import { getPastOptions, hasMoment, withPastFile } from "../backup/backup-source.js";
-import { withAdmin } from "../client/cluster-command.js";
-import { runQuery } from "../client/requests.js";
-import type { Invocation } from "../command/command.js";
-import { usageError } from "../errors.js";
-import { writeAndDrain } from "../terminal/output.js";
-import { showTime } from "../terminal/text.js";
-import { type AdminCall, describeStore, validateTables } from "./calls.js";
-import { showKey, showValue } from "./json.js";
-import { type BoundOptions, toRange } from "./read.js";
+import { getPastOptions, hasMoment, withPastFile } from "../backup/backup-source.ts";
+import { withAdmin } from "../client/cluster-command.ts";
+import { runQuery } from "../client/requests.ts";
+import type { Invocation } from "../command/command.ts";
+import { usageError } from "../errors.ts";
+import { writeAndDrain } from "../terminal/output.ts";
+import { showTime } from "../terminal/text.ts";
+import { type AdminCall, describeStore, validateTables } from "./calls.ts";
+import { showKey, showValue } from "./json.ts";
+import { type BoundOptions, toRange } from "./read.ts";
 
 /** Prints how the live rows of a range differ from those of a past state. */
 export function diffRows(

@@ -4,11 +4,11 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import type { BackupInfo, Client, NodeStatus } from "@octopii/core";
 import { countBackupFiles } from "@octopii/core/internal";
-import { usageError } from "../errors.js";
-import { type ProgressLine, withProgress } from "../lane/progress.js";
-import type { Output } from "../terminal/output.js";
-import { endMark } from "./export-header.js";
-import { withTemporaryDirectory, writeOutput } from "./replace-file.js";
+import { usageError } from "../errors.ts";
+import { type ProgressLine, withProgress } from "../lane/progress.ts";
+import type { Output } from "../terminal/output.ts";
+import { endMark } from "./export-header.ts";
+import { withTemporaryDirectory, writeOutput } from "./replace-file.ts";
 
 const chunkChars = 64 * 1024;
 

@@ -1,6 +1,6 @@
 import type { Row, StoreDescription, TableDescription } from "@octopii/store/admin";
 import { systemClock } from "@octopii/system";
-import { showValue } from "./json.js";
+import { showValue } from "./json.ts";
 
 /** Says where the rows of an export came from. The first line is `{"$export": HEADER}`. */
 export interface ExportHeader {

@@ -1,10 +1,10 @@
 import { type BackupInfo, decodeTypedState, readBackupState } from "@octopii/core/internal";
 import { systemClock } from "@octopii/system";
-import { cannotExportError } from "../backup/create-replay-machine.js";
-import type { ClusterCall } from "../client/cluster-command.js";
-import { fetchLeaderStatus } from "../client/leader-status.js";
-import { inputError, usageError } from "../errors.js";
-import { printSummary } from "../terminal/output.js";
+import { cannotExportError } from "../backup/create-replay-machine.ts";
+import type { ClusterCall } from "../client/cluster-command.ts";
+import { fetchLeaderStatus } from "../client/leader-status.ts";
+import { inputError, usageError } from "../errors.ts";
+import { printSummary } from "../terminal/output.ts";
 import {
   type Export,
   type ExportRequest,
@@ -15,9 +15,9 @@ import {
   validateTarget,
   warnOfFiles,
   writeItems,
-} from "./export-file.js";
-import { showValue } from "./json.js";
-import { type StateLine, splitState } from "./split-state.js";
+} from "./export-file.ts";
+import { showValue } from "./json.ts";
+import { type StateLine, splitState } from "./split-state.ts";
 
 /** Exports through a backup, so the node checks that permission, and the state is of one index. */
 export async function exportTypedCluster(request: ExportRequest, call: ClusterCall): Promise<void> {

@@ -3,12 +3,12 @@ import { readCertificate } from "@octopii/certificates";
 import { getErrorMessage } from "@octopii/common";
 import type { NodeStatus } from "@octopii/core";
 import { openBackup, type StoreDescription } from "@octopii/store/admin";
-import { fetchLeaderStatus } from "../client/leader-status.js";
-import { connect } from "../config/client-config.js";
-import { failedError, usageError } from "../errors.js";
-import { printNote, printSummary } from "../terminal/output.js";
-import { type AdminCall, formatRowCount, type TableRow, validateTables } from "./calls.js";
-import { CsvLayout } from "./csv-layout.js";
+import { fetchLeaderStatus } from "../client/leader-status.ts";
+import { connect } from "../config/client-config.ts";
+import { failedError, usageError } from "../errors.ts";
+import { printNote, printSummary } from "../terminal/output.ts";
+import { type AdminCall, formatRowCount, type TableRow, validateTables } from "./calls.ts";
+import { CsvLayout } from "./csv-layout.ts";
 import {
   type Export,
   type ExportRequest,
@@ -19,15 +19,15 @@ import {
   validateTarget,
   warnOfFiles,
   writeItems,
-} from "./export-file.js";
+} from "./export-file.ts";
 import {
   createExportHeader,
   describeOmissions,
   type ExportHeader,
   formatLine,
-} from "./export-header.js";
-import { showValue } from "./json.js";
-import { TableCopier } from "./table-copier.js";
+} from "./export-header.ts";
+import { showValue } from "./json.ts";
+import { TableCopier } from "./table-copier.ts";
 
 export async function exportCluster(
   request: ExportRequest,

@@ -14,14 +14,14 @@ import {
   type PastSource,
   withBackupFile,
   withPastSource,
-} from "../backup/backup-source.js";
-import type { Invocation } from "../command/command.js";
-import { usageError } from "../errors.js";
-import { type Io, writeAndDrain } from "../terminal/output.js";
-import { hasBound, hasRange } from "./diff.js";
-import { parseKey, showValue } from "./json.js";
-import { type BoundOptions, toRange } from "./read.js";
-import { formatChange } from "./watch.js";
+} from "../backup/backup-source.ts";
+import type { Invocation } from "../command/command.ts";
+import { usageError } from "../errors.ts";
+import { type Io, writeAndDrain } from "../terminal/output.ts";
+import { hasBound, hasRange } from "./diff.ts";
+import { parseKey, showValue } from "./json.ts";
+import { type BoundOptions, toRange } from "./read.ts";
+import { formatChange } from "./watch.ts";
 
 /** The options of `octopii data history`. Both ends of the window are inclusive. */
 interface HistoryOptions extends BoundOptions {

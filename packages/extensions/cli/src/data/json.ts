@@ -4,8 +4,8 @@
 import { types } from "node:util";
 import { describeCause } from "@octopii/common";
 import type { Key } from "@octopii/store";
-import { inputError } from "../errors.js";
-import { escapeText, truncate } from "../terminal/text.js";
+import { inputError } from "../errors.ts";
+import { escapeText, truncate } from "../terminal/text.ts";
 
 /** A value that `JSON.stringify` and `JSON.parse` preserve. */
 export type JsonValue = null | boolean | number | string | JsonValue[] | JsonObject;

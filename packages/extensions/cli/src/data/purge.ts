@@ -1,9 +1,9 @@
-import { withAdmin, withCluster } from "../client/cluster-command.js";
-import { fetchLeaderStatus } from "../client/leader-status.js";
-import type { Invocation } from "../command/command.js";
-import { describeError } from "../errors.js";
-import { printResult } from "../terminal/output.js";
-import { isOtherMachine } from "./calls.js";
+import { withAdmin, withCluster } from "../client/cluster-command.ts";
+import { fetchLeaderStatus } from "../client/leader-status.ts";
+import type { Invocation } from "../command/command.ts";
+import { describeError } from "../errors.ts";
+import { printResult } from "../terminal/output.ts";
+import { isOtherMachine } from "./calls.ts";
 
 /** Each member waits for the backup and writes a snapshot. */
 const purgeTimeoutMs = 60_000;

@@ -1,8 +1,8 @@
 import type { ImportRow } from "@octopii/store/admin";
-import { type CsvHeader, isBlank, unescapeFormula } from "./csv-header.js";
-import { show } from "./json.js";
-import { type RecordMapping, toRow } from "./records.js";
-import { type CsvRecord, decodeFields, type InputFile, splitCsv } from "./split-file.js";
+import { type CsvHeader, isBlank, unescapeFormula } from "./csv-header.ts";
+import { show } from "./json.ts";
+import { type RecordMapping, toRow } from "./records.ts";
+import { type CsvRecord, decodeFields, type InputFile, splitCsv } from "./split-file.ts";
 
 /** Yields the records below the header, except empty rows and repetitions of the header. */
 export async function* readCsvRecords(

@@ -1,9 +1,9 @@
 import { createReadStream } from "node:fs";
 import { defaultMaxEntryBytes } from "@octopii/common";
-import { describeFileError } from "../config/config-file.js";
-import { inputError, usageError } from "../errors.js";
-import type { Io } from "../terminal/output.js";
-import { parseValue } from "./json.js";
+import { describeFileError } from "../config/config-file.ts";
+import { inputError, usageError } from "../errors.ts";
+import type { Io } from "../terminal/output.ts";
+import { parseValue } from "./json.ts";
 
 /** Parses the JSON of an argument or of `--file`. Returns undefined if there is neither. */
 export async function readValue(

@@ -6,14 +6,14 @@ import type {
   TableRange,
   TableSize,
 } from "@octopii/store/admin";
-import { runQuery } from "../client/requests.js";
-import { failedError } from "../errors.js";
-import { writeAndDrain } from "../terminal/output.js";
-import { escapeText, formatSize, showTime } from "../terminal/text.js";
-import { describeStore, type ReadCall } from "./calls.js";
-import { formatLine, hasData } from "./export-header.js";
-import { parseKey, parseValue, showKey, showValue } from "./json.js";
-import { renderColumns, renderRows } from "./row-table.js";
+import { runQuery } from "../client/requests.ts";
+import { failedError } from "../errors.ts";
+import { writeAndDrain } from "../terminal/output.ts";
+import { escapeText, formatSize, showTime } from "../terminal/text.ts";
+import { describeStore, type ReadCall } from "./calls.ts";
+import { formatLine, hasData } from "./export-header.ts";
+import { parseKey, parseValue, showKey, showValue } from "./json.ts";
+import { renderColumns, renderRows } from "./row-table.ts";
 
 const maxPageRows = 1_000;
 

@@ -4,12 +4,12 @@ import { open } from "node:fs/promises";
 import { dirname, format, join } from "node:path";
 import { getSystemErrorMap } from "node:util";
 import { nodeFileSystem, rename, rmSync, syncHandle, tryRemoveSync } from "@octopii/system";
-import { killProcess } from "../command/interruption.js";
-import { failedError, usageError } from "../errors.js";
-import { copyOwnerAndMode, statReplacedFile } from "../files/files.js";
-import { giveOpenFileToDirectoryOwner } from "../files/ownership.js";
-import { findTemporaryRoot } from "../files/temporary-root.js";
-import { type Io, writeAndDrain } from "../terminal/output.js";
+import { killProcess } from "../command/interruption.ts";
+import { failedError, usageError } from "../errors.ts";
+import { copyOwnerAndMode, statReplacedFile } from "../files/files.ts";
+import { giveOpenFileToDirectoryOwner } from "../files/ownership.ts";
+import { findTemporaryRoot } from "../files/temporary-root.ts";
+import { type Io, writeAndDrain } from "../terminal/output.ts";
 
 /** The signals that end the process by default, except those that `withInterruption` handles. */
 const fatalSignals = ["SIGHUP", "SIGQUIT"] as const;

@@ -2,14 +2,14 @@
 // the application expects another type would corrupt its logic without an error. Unless a schema
 // decides, the user has to state the type of each field that may be more than text.
 
-import { inputError } from "../errors.js";
-import { escapeText } from "../terminal/text.js";
-import type { CsvHeader } from "./csv-header.js";
-import { mayHaveTags, show } from "./json.js";
-import { readCsvFields, readCsvRecords } from "./read-csv.js";
-import { type ImportInput, readLines } from "./read-import.js";
-import type { FieldType, RecordMapping } from "./records.js";
-import { SplitError } from "./split-file.js";
+import { inputError } from "../errors.ts";
+import { escapeText } from "../terminal/text.ts";
+import type { CsvHeader } from "./csv-header.ts";
+import { mayHaveTags, show } from "./json.ts";
+import { readCsvFields, readCsvRecords } from "./read-csv.ts";
+import { type ImportInput, readLines } from "./read-import.ts";
+import type { FieldType, RecordMapping } from "./records.ts";
+import { SplitError } from "./split-file.ts";
 
 /** What is known about the table of an import. */
 export interface TargetTable {

@@ -1,6 +1,6 @@
 import type { Row } from "@octopii/store/admin";
-import { measureWidth, showTime, truncate } from "../terminal/text.js";
-import { isRecord, showKey, showValue } from "./json.js";
+import { measureWidth, showTime, truncate } from "../terminal/text.ts";
+import { isRecord, showKey, showValue } from "./json.ts";
 
 const maxFields = 12;
 const maxCellColumns = 60;

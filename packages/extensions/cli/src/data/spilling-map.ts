@@ -2,7 +2,7 @@ import { hash, randomUUID } from "node:crypto";
 import { closeSync, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { unlinkSync } from "@octopii/system";
-import { findTemporaryRoot } from "../files/temporary-root.js";
+import { findTemporaryRoot } from "../files/temporary-root.ts";
 
 const digestBytes = 16;
 /** A slot holds a digest and a value. The value 0 marks an empty slot. */

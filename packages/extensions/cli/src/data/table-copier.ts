@@ -2,10 +2,10 @@ import type { FileHandle } from "node:fs/promises";
 import { deserialize, serialize } from "node:v8";
 import { isStoreError } from "@octopii/store";
 import type { ChangePosition, Row, RowChangePage, StoreDescription } from "@octopii/store/admin";
-import { runQuery } from "../client/requests.js";
-import { failedError } from "../errors.js";
-import { type AdminCall, describeStore, type TableRow } from "./calls.js";
-import { showValue } from "./json.js";
+import { runQuery } from "../client/requests.ts";
+import { failedError } from "../errors.ts";
+import { type AdminCall, describeStore, type TableRow } from "./calls.ts";
+import { showValue } from "./json.ts";
 
 /** Bounds the memory for the keys of the rows that change during a copy. */
 const maxChangedKeyBytes = 128 * 1024 * 1024;

@@ -6,11 +6,11 @@ import type {
   ImportRejectionCode,
   ImportRow,
 } from "@octopii/store/admin";
-import { runQuery } from "../client/requests.js";
-import { type AdminCall, formatRowCount } from "./calls.js";
-import { showKey } from "./json.js";
-import { formatProblem, getUnit, type ImportInput, type Line } from "./read-import.js";
-import { SpillingMap } from "./spilling-map.js";
+import { runQuery } from "../client/requests.ts";
+import { type AdminCall, formatRowCount } from "./calls.ts";
+import { showKey } from "./json.ts";
+import { formatProblem, getUnit, type ImportInput, type Line } from "./read-import.ts";
+import { SpillingMap } from "./spilling-map.ts";
 
 /** The part of a batch that is the same for the whole import. */
 export type ImportRules = Omit<ImportBatch, "rows">;

@@ -1,14 +1,14 @@
 import type { Change } from "@octopii/store";
 import type { LoggedChange } from "@octopii/store/admin";
 import type { Command } from "commander";
-import { integerParser } from "../command/argument-parsers.js";
-import type { Invocation } from "../command/command.js";
-import { runUntilInterrupted } from "../command/interruption.js";
-import { writeAndDrain } from "../terminal/output.js";
-import { showTime } from "../terminal/text.js";
-import { type AdminCall, describeStore, validateTables } from "./calls.js";
-import { showKey, showValue } from "./json.js";
-import { parsePrefix } from "./read.js";
+import { integerParser } from "../command/argument-parsers.ts";
+import type { Invocation } from "../command/command.ts";
+import { runUntilInterrupted } from "../command/interruption.ts";
+import { writeAndDrain } from "../terminal/output.ts";
+import { showTime } from "../terminal/text.ts";
+import { type AdminCall, describeStore, validateTables } from "./calls.ts";
+import { showKey, showValue } from "./json.ts";
+import { parsePrefix } from "./read.ts";
 
 /** The options of `octopii data watch` and `octopii kv watch`. */
 export interface WatchOptions {

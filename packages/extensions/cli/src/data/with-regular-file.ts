@@ -3,12 +3,12 @@ import { createReadStream, createWriteStream, statSync } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { getErrorMessage } from "@octopii/common";
-import { describeFileError } from "../config/config-file.js";
-import { failedError, usageError } from "../errors.js";
-import { findTemporaryRoot } from "../files/temporary-root.js";
-import type { ProgressLine } from "../lane/progress.js";
-import type { Io } from "../terminal/output.js";
-import { withTemporaryPath } from "./replace-file.js";
+import { describeFileError } from "../config/config-file.ts";
+import { failedError, usageError } from "../errors.ts";
+import { findTemporaryRoot } from "../files/temporary-root.ts";
+import type { ProgressLine } from "../lane/progress.ts";
+import type { Io } from "../terminal/output.ts";
+import { withTemporaryPath } from "./replace-file.ts";
 
 /** Whether `file` can be read only once. */
 export function isPipe(file: string): boolean {

@@ -3,11 +3,11 @@ import { createRequire } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Member } from "@octopii/core";
-import { inputError } from "../errors.js";
-import { writeFileAtomic } from "../files/files.js";
-import type { Layout } from "./layout.js";
-import { type AppLaunch, closeTimeoutMs } from "./node-process.js";
-import { findFreePorts, isFree, portsFrom } from "./ports.js";
+import { inputError } from "../errors.ts";
+import { writeFileAtomic } from "../files/files.ts";
+import type { Layout } from "./layout.ts";
+import { type AppLaunch, closeTimeoutMs } from "./node-process.ts";
+import { findFreePorts, isFree, portsFrom } from "./ports.ts";
 
 /** An application that is ready to start. */
 export interface PreparedApp {

@@ -6,9 +6,9 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
-import { inputError } from "../errors.js";
-import { readIfExists, writeFileAtomic } from "../files/files.js";
-import type { KeyPairPaths, Layout } from "./layout.js";
+import { inputError } from "../errors.ts";
+import { readIfExists, writeFileAtomic } from "../files/files.ts";
+import type { KeyPairPaths, Layout } from "./layout.ts";
 
 /**
  * Ensures that a development cluster has an authority and a valid certificate for each node and the

@@ -23,22 +23,22 @@ import type { Client, Member } from "@octopii/core";
 import type { HttpServer } from "@octopii/http";
 import type { FileLock } from "@octopii/interfaces";
 import { nodeFileSystem, rmSync } from "@octopii/system";
-import type { CoordinationClient } from "../client/coordination-client.js";
+import type { CoordinationClient } from "../client/coordination-client.ts";
 import {
   type ClientConfig,
   connect,
   connectStore,
   readClientConfig,
-} from "../config/client-config.js";
-import { CliError, inputError, oneLine } from "../errors.js";
-import { makePrivateDirectory } from "../files/files.js";
-import { validateDirectoryOwner } from "../files/ownership.js";
-import { findLeader } from "../status/status-table.js";
-import { prepareApp, resolveAppArguments } from "./app.js";
-import { serveAppProxy } from "./app-proxy.js";
-import { createLayout } from "./layout.js";
-import { NodeProcess, type NodeReport } from "./node-process.js";
-import { prepareCluster } from "./prepare.js";
+} from "../config/client-config.ts";
+import { CliError, inputError, oneLine } from "../errors.ts";
+import { makePrivateDirectory } from "../files/files.ts";
+import { validateDirectoryOwner } from "../files/ownership.ts";
+import { findLeader } from "../status/status-table.ts";
+import { prepareApp, resolveAppArguments } from "./app.ts";
+import { serveAppProxy } from "./app-proxy.ts";
+import { createLayout } from "./layout.ts";
+import { NodeProcess, type NodeReport } from "./node-process.ts";
+import { prepareCluster } from "./prepare.ts";
 
 const aPort = rule("a port or auto", (value) => value === "auto" || typeof value === "number");
 const optionRules: Rules<DevClusterOptions> = {

@@ -1,8 +1,8 @@
 import { createDashboardHandler, type HttpServer, serveHttp } from "@octopii/http";
-import { connectAdminClient, readClientConfig } from "../config/client-config.js";
-import { isLocalAddress, serveDataDashboard } from "../dashboard/serve-data-dashboard.js";
-import type { DevCluster } from "./cluster.js";
-import { createLayout } from "./layout.js";
+import { connectAdminClient, readClientConfig } from "../config/client-config.ts";
+import { isLocalAddress, serveDataDashboard } from "../dashboard/serve-data-dashboard.ts";
+import type { DevCluster } from "./cluster.ts";
+import { createLayout } from "./layout.ts";
 
 const refreshIntervalMs = 1_000;
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { failedError } from "../errors.js";
-import { connectToPort } from "./app-proxy.js";
-import type { DevCluster } from "./cluster.js";
+import { failedError } from "../errors.ts";
+import { connectToPort } from "./app-proxy.ts";
+import type { DevCluster } from "./cluster.ts";
 
 const readyTimeoutMs = 60_000;
 const pollMs = 50;

@@ -4,11 +4,11 @@ import { dirname } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import type { Client, Member, NodeStatus } from "@octopii/core";
 import { renameSync } from "@octopii/system";
-import { type NodeMessage, supervisedVariable } from "../command/interruption.js";
-import { type ClientConfig, connect } from "../config/client-config.js";
-import { CliError } from "../errors.js";
-import { makePrivateDirectory } from "../files/files.js";
-import type { NodePaths } from "./layout.js";
+import { type NodeMessage, supervisedVariable } from "../command/interruption.ts";
+import { type ClientConfig, connect } from "../config/client-config.ts";
+import { CliError } from "../errors.ts";
+import { makePrivateDirectory } from "../files/files.ts";
+import type { NodePaths } from "./layout.ts";
 
 /** How to run an application's script as one node. */
 export interface AppLaunch {

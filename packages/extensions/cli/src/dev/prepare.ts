@@ -3,12 +3,12 @@ import { dirname, relative } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { integer, objectOrEmpty } from "@octopii/common";
 import type { Member } from "@octopii/core";
-import { readObject } from "../config/config-file.js";
-import { inputError } from "../errors.js";
-import { readIfExists, writeFileAtomic } from "../files/files.js";
-import { prepareCertificates } from "./certificates.js";
-import type { Layout } from "./layout.js";
-import { findFreePorts, isFree, portsFrom } from "./ports.js";
+import { readObject } from "../config/config-file.ts";
+import { inputError } from "../errors.ts";
+import { readIfExists, writeFileAtomic } from "../files/files.ts";
+import { prepareCertificates } from "./certificates.ts";
+import type { Layout } from "./layout.ts";
+import { findFreePorts, isFree, portsFrom } from "./ports.ts";
 
 /**
  * The requested shape of a development cluster. Omitted fields keep their stored value or get a

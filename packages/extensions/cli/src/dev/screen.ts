@@ -1,7 +1,7 @@
 import type { Interface } from "node:readline";
 import { isDeepStrictEqual } from "node:util";
-import { createLineEditor } from "../terminal/output.js";
-import { csi, measureWidth, type Paint } from "../terminal/text.js";
+import { createLineEditor } from "../terminal/output.ts";
+import { csi, measureWidth, type Paint } from "../terminal/text.ts";
 
 const prompt = "octopii> ";
 const hideCursor = `${csi}?25l`;

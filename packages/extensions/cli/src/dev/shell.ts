@@ -1,10 +1,10 @@
 import type { CallOptions } from "@octopii/store";
-import { toBytes } from "../client/coordination-client.js";
-import { runChange, runQuery } from "../client/requests.js";
-import { suggest } from "../command/suggest.js";
-import { describeError, isCliError } from "../errors.js";
-import { acceptFindings, formatCheck } from "../schema/format-check.js";
-import { runCheck } from "../schema/run-check.js";
+import { toBytes } from "../client/coordination-client.ts";
+import { runChange, runQuery } from "../client/requests.ts";
+import { suggest } from "../command/suggest.ts";
+import { describeError, isCliError } from "../errors.ts";
+import { acceptFindings, formatCheck } from "../schema/format-check.ts";
+import { runCheck } from "../schema/run-check.ts";
 import {
   escapeText,
   formatDuration,
@@ -14,9 +14,9 @@ import {
   type Tone,
   truncate,
   wrap,
-} from "../terminal/text.js";
-import type { DevCluster } from "./cluster.js";
-import { deploy } from "./deploy.js";
+} from "../terminal/text.ts";
+import type { DevCluster } from "./cluster.ts";
+import { deploy } from "./deploy.ts";
 
 /** The destination of the shell's output. */
 export interface ShellOutput {

@@ -1,6 +1,6 @@
-import { findLeader } from "../status/status-table.js";
-import { formatDuration, type Tone } from "../terminal/text.js";
-import type { NodeReport } from "./node-process.js";
+import { findLeader } from "../status/status-table.ts";
+import { formatDuration, type Tone } from "../terminal/text.ts";
+import type { NodeReport } from "./node-process.ts";
 
 /** A change in the cluster, described for the user. */
 export interface StatusChange {

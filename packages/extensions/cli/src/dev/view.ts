@@ -1,10 +1,10 @@
 import { relative } from "node:path";
-import { renderTable } from "../status/status-table.js";
-import { measureWidth, type Paint, truncate, wrap } from "../terminal/text.js";
-import type { DevCluster } from "./cluster.js";
-import { Screen, type ScreenHandlers } from "./screen.js";
-import type { ShellOutput } from "./shell.js";
-import { StatusChangeReporter } from "./status-change-reporter.js";
+import { renderTable } from "../status/status-table.ts";
+import { measureWidth, type Paint, truncate, wrap } from "../terminal/text.ts";
+import type { DevCluster } from "./cluster.ts";
+import { Screen, type ScreenHandlers } from "./screen.ts";
+import type { ShellOutput } from "./shell.ts";
+import { StatusChangeReporter } from "./status-change-reporter.ts";
 
 /** The display of a development cluster. */
 export interface View extends ShellOutput {

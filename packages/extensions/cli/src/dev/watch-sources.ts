@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { inputError } from "../errors.js";
+import { inputError } from "../errors.ts";
 
 const pollMs = 250;
 const maxEntries = 10_000;

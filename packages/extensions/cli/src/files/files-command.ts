@@ -2,18 +2,18 @@ import { lstatSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { type FileInfo, isCoreError } from "@octopii/core";
 import type { Command } from "commander";
-import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
-import { defaultTimeoutMs, runChange, runQuery } from "../client/requests.js";
-import { parsePath } from "../command/argument-parsers.js";
-import { toAction, toActionWith } from "../command/command.js";
-import { showKey } from "../data/json.js";
-import { writeOutput } from "../data/replace-file.js";
-import { failedError, inputError, usageError } from "../errors.js";
-import { withProgress } from "../lane/progress.js";
-import { findMembersLackingFiles } from "../status/cluster-health.js";
-import { pollNodes, responseTimeoutMs } from "../status/status-command.js";
-import { printNote, printResult, withExactStdout, writeAndDrain } from "../terminal/output.js";
-import { showTime } from "../terminal/text.js";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.ts";
+import { defaultTimeoutMs, runChange, runQuery } from "../client/requests.ts";
+import { parsePath } from "../command/argument-parsers.ts";
+import { toAction, toActionWith } from "../command/command.ts";
+import { showKey } from "../data/json.ts";
+import { writeOutput } from "../data/replace-file.ts";
+import { failedError, inputError, usageError } from "../errors.ts";
+import { withProgress } from "../lane/progress.ts";
+import { findMembersLackingFiles } from "../status/cluster-health.ts";
+import { pollNodes, responseTimeoutMs } from "../status/status-command.ts";
+import { printNote, printResult, withExactStdout, writeAndDrain } from "../terminal/output.ts";
+import { showTime } from "../terminal/text.ts";
 
 const help = `
 The path "-" is stdin or stdout. --timeout limits the time without progress.

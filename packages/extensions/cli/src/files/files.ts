@@ -13,8 +13,8 @@ import {
 } from "node:fs";
 import { dirname } from "node:path";
 import { renameSync, rmSync } from "@octopii/system";
-import { inputError } from "../errors.js";
-import { giveOpenFileToDirectoryOwner, isRoot } from "./ownership.js";
+import { inputError } from "../errors.ts";
+import { giveOpenFileToDirectoryOwner, isRoot } from "./ownership.ts";
 
 /**
  * Replaces a file atomically, so that a reader sees either the old or the new text. Creates its

@@ -10,7 +10,7 @@ import {
   statSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { inputError } from "../errors.js";
+import { inputError } from "../errors.ts";
 
 export const isRoot = (): boolean => process.geteuid?.() === 0;
 

@@ -2,7 +2,7 @@ import { accessSync, constants } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { getErrorMessage } from "@octopii/common";
-import { failedError } from "../errors.js";
+import { failedError } from "../errors.ts";
 
 /**
  * Returns the directory for temporary files. In a container with a read-only root, only the node's

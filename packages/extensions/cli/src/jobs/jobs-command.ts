@@ -1,12 +1,12 @@
 import type { Job, JobSelection, JobState, JobTypeStatus } from "@octopii/store";
 import { type Command, Option } from "commander";
-import { addClusterOptions, withAdmin } from "../client/cluster-command.js";
-import { runQuery } from "../client/requests.js";
-import { setDefaultAction, toActionWith } from "../command/command.js";
-import type { AdminCall } from "../data/calls.js";
-import { showValue } from "../data/json.js";
-import { failedError, inputError } from "../errors.js";
-import { escapeText, showTime, truncate } from "../terminal/text.js";
+import { addClusterOptions, withAdmin } from "../client/cluster-command.ts";
+import { runQuery } from "../client/requests.ts";
+import { setDefaultAction, toActionWith } from "../command/command.ts";
+import type { AdminCall } from "../data/calls.ts";
+import { showValue } from "../data/json.ts";
+import { failedError, inputError } from "../errors.ts";
+import { escapeText, showTime, truncate } from "../terminal/text.ts";
 import {
   addChangeCommand,
   addLimitOption,
@@ -14,7 +14,7 @@ import {
   printFields,
   printList,
   readPages,
-} from "./queue-command.js";
+} from "./queue-command.ts";
 
 const help = `
 Examples:

@@ -3,15 +3,15 @@
 import type { CallOptions, JobState } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
-import { withAdmin } from "../client/cluster-command.js";
-import { runChange, runQuery } from "../client/requests.js";
-import { integerParser } from "../command/argument-parsers.js";
-import { toActionWith } from "../command/command.js";
-import type { AdminCall } from "../data/calls.js";
-import { showValue } from "../data/json.js";
-import { renderColumns } from "../data/row-table.js";
-import { failedError } from "../errors.js";
-import { escapeText, showTime } from "../terminal/text.js";
+import { withAdmin } from "../client/cluster-command.ts";
+import { runChange, runQuery } from "../client/requests.ts";
+import { integerParser } from "../command/argument-parsers.ts";
+import { toActionWith } from "../command/command.ts";
+import type { AdminCall } from "../data/calls.ts";
+import { showValue } from "../data/json.ts";
+import { renderColumns } from "../data/row-table.ts";
+import { failedError } from "../errors.ts";
+import { escapeText, showTime } from "../terminal/text.ts";
 
 /** A subcommand that applies one change to each of its arguments. */
 export interface Change {

@@ -1,13 +1,13 @@
 import type { PendingTimer } from "@octopii/store/admin";
 import type { Command } from "commander";
-import { addClusterOptions, withAdmin } from "../client/cluster-command.js";
-import { runQuery } from "../client/requests.js";
-import { integerParser } from "../command/argument-parsers.js";
-import { setDefaultAction, toActionWith } from "../command/command.js";
-import type { AdminCall } from "../data/calls.js";
-import { showValue } from "../data/json.js";
-import { failedError } from "../errors.js";
-import { escapeText, showTime, truncate } from "../terminal/text.js";
+import { addClusterOptions, withAdmin } from "../client/cluster-command.ts";
+import { runQuery } from "../client/requests.ts";
+import { integerParser } from "../command/argument-parsers.ts";
+import { setDefaultAction, toActionWith } from "../command/command.ts";
+import type { AdminCall } from "../data/calls.ts";
+import { showValue } from "../data/json.ts";
+import { failedError } from "../errors.ts";
+import { escapeText, showTime, truncate } from "../terminal/text.ts";
 import {
   addChangeCommand,
   addLimitOption,
@@ -15,7 +15,7 @@ import {
   printFields,
   printList,
   readPages,
-} from "./queue-command.js";
+} from "./queue-command.ts";
 
 const help = `
 Examples:

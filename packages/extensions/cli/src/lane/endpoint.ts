@@ -1,19 +1,19 @@
 import { readCertificate } from "@octopii/certificates";
 import { getErrorMessage, hasTransportCode, integer } from "@octopii/common";
 import type { Connection, Transport } from "@octopii/interfaces";
-import { readCredentials } from "../config/certificate-config.js";
+import { readCredentials } from "../config/certificate-config.ts";
 import {
   anyConfigFields,
   defaultClientConfigPath,
   openClientConfig,
   readClusterName,
   selectSecretConfig,
-} from "../config/client-config.js";
-import type { ConfigFile } from "../config/config-file.js";
-import { issueAdminCredentials, loadConfiguredSecret } from "../config/secret-config.js";
-import type { TransportChoice } from "../config/select-transport.js";
-import { createClusterTransport, readTransportConfig } from "../config/transport-config.js";
-import { CliError } from "../errors.js";
+} from "../config/client-config.ts";
+import type { ConfigFile } from "../config/config-file.ts";
+import { issueAdminCredentials, loadConfiguredSecret } from "../config/secret-config.ts";
+import type { TransportChoice } from "../config/select-transport.ts";
+import { createClusterTransport, readTransportConfig } from "../config/transport-config.ts";
+import { CliError } from "../errors.ts";
 
 /**
  * Creates a transport from the cluster name, certificates and transport fields of a node or client

@@ -1,8 +1,8 @@
 import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
 import { admitLogLine } from "@octopii/system";
-import { withInterruption } from "../command/interruption.js";
-import { type Io, printNote } from "../terminal/output.js";
-import { csi, escapeText, formatSize } from "../terminal/text.js";
+import { withInterruption } from "../command/interruption.ts";
+import { type Io, printNote } from "../terminal/output.ts";
+import { csi, escapeText, formatSize } from "../terminal/text.ts";
 
 /** The minimum time between progress updates on a terminal, and on other streams. */
 const terminalIntervalMs = 100;

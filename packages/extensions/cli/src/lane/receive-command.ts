@@ -11,17 +11,17 @@ import {
   type SinkFunction,
 } from "@octopii/shipping-lane";
 import { type Command, Option } from "commander";
-import { integerParser } from "../command/argument-parsers.js";
-import { toAction } from "../command/command.js";
-import { withInterruption } from "../command/interruption.js";
-import { describeFileError } from "../config/config-file.js";
-import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
-import { describeError, failedError, inputError } from "../errors.js";
-import { type Io, type Output, printResult, withExactStdout } from "../terminal/output.js";
-import { formatSize } from "../terminal/text.js";
-import { openTransport } from "./endpoint.js";
-import { formatSummary, ProgressLine } from "./progress.js";
-import { interruptedMessage, toJson } from "./send-command.js";
+import { integerParser } from "../command/argument-parsers.ts";
+import { toAction } from "../command/command.ts";
+import { withInterruption } from "../command/interruption.ts";
+import { describeFileError } from "../config/config-file.ts";
+import { createTransportOption, type TransportChoice } from "../config/select-transport.ts";
+import { describeError, failedError, inputError } from "../errors.ts";
+import { type Io, type Output, printResult, withExactStdout } from "../terminal/output.ts";
+import { formatSize } from "../terminal/text.ts";
+import { openTransport } from "./endpoint.ts";
+import { formatSummary, ProgressLine } from "./progress.ts";
+import { interruptedMessage, toJson } from "./send-command.ts";
 
 const help = `
 Accepts files from the cluster's nodes and its admin and read-write clients,

@@ -11,16 +11,16 @@ import {
   type TransferResult,
 } from "@octopii/shipping-lane";
 import type { Command } from "commander";
-import { integerParser } from "../command/argument-parsers.js";
-import { toAction } from "../command/command.js";
-import { withInterruption } from "../command/interruption.js";
-import { defaultClientConfigPath } from "../config/client-config.js";
-import { describeFileError } from "../config/config-file.js";
-import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
-import { describeError, inputError, usageError } from "../errors.js";
-import { type Output, printResult } from "../terminal/output.js";
-import { connectTo, openTransport } from "./endpoint.js";
-import { formatSummary, ProgressLine } from "./progress.js";
+import { integerParser } from "../command/argument-parsers.ts";
+import { toAction } from "../command/command.ts";
+import { withInterruption } from "../command/interruption.ts";
+import { defaultClientConfigPath } from "../config/client-config.ts";
+import { describeFileError } from "../config/config-file.ts";
+import { createTransportOption, type TransportChoice } from "../config/select-transport.ts";
+import { describeError, inputError, usageError } from "../errors.ts";
+import { type Output, printResult } from "../terminal/output.ts";
+import { connectTo, openTransport } from "./endpoint.ts";
+import { formatSummary, ProgressLine } from "./progress.ts";
 
 const help = `
 When the command succeeds, every file is verified and synced to the receiver's

@@ -7,7 +7,7 @@ import { getMessageWithCause, objectOrEmpty } from "@octopii/common";
 import type { Engine, StoreDefinition } from "@octopii/store";
 import type { SchemaCheck } from "@octopii/store/admin";
 import { systemMeasureMemory } from "@octopii/system";
-import type { CheckRequest, CheckResponse } from "./run-check.js";
+import type { CheckRequest, CheckResponse } from "./run-check.ts";
 
 /** A copy in memory takes several times the size of its backup. */
 const memoryPerBackupByte = 8;

@@ -1,6 +1,6 @@
 import type { SchemaCheck } from "@octopii/store/admin";
-import { renderColumns } from "../data/row-table.js";
-import { escapeText } from "../terminal/text.js";
+import { renderColumns } from "../data/row-table.ts";
+import { escapeText } from "../terminal/text.ts";
 
 /** A check in which the user has accepted some findings by name. `isSafe` ignores those. */
 export type AcceptedCheck = SchemaCheck & { readonly accepted: readonly string[] };

@@ -6,9 +6,9 @@ import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { isObject } from "@octopii/common";
 import type { SchemaCheck, SchemaCheckOptions } from "@octopii/store/admin";
-import { withTemporaryDirectory } from "../data/replace-file.js";
-import { resolveLoaderArguments } from "../dev/app.js";
-import { failedError } from "../errors.js";
+import { withTemporaryDirectory } from "../data/replace-file.ts";
+import { resolveLoaderArguments } from "../dev/app.ts";
+import { failedError } from "../errors.ts";
 
 /** How long the output of the checking process is read after it has exited. */
 const drainMs = 1_000;

@@ -1,14 +1,14 @@
 import type { SchemaCheck } from "@octopii/store/admin";
 import type { Command } from "commander";
-import { addClusterOptions, withCluster } from "../client/cluster-command.js";
-import { integerParser, parsePath, parseSeconds } from "../command/argument-parsers.js";
-import { type Invocation, toAction } from "../command/command.js";
-import { showValue } from "../data/json.js";
-import { describeError, inputError } from "../errors.js";
-import { withProgress } from "../lane/progress.js";
-import { escapeText } from "../terminal/text.js";
-import { acceptFindings, formatCheck } from "./format-check.js";
-import { runCheck } from "./run-check.js";
+import { addClusterOptions, withCluster } from "../client/cluster-command.ts";
+import { integerParser, parsePath, parseSeconds } from "../command/argument-parsers.ts";
+import { type Invocation, toAction } from "../command/command.ts";
+import { showValue } from "../data/json.ts";
+import { describeError, inputError } from "../errors.ts";
+import { withProgress } from "../lane/progress.ts";
+import { escapeText } from "../terminal/text.ts";
+import { acceptFindings, formatCheck } from "./format-check.ts";
+import { runCheck } from "./run-check.ts";
 
 const help = `
 Migrates a temporary copy of the data, and lists what the deploy would do to its

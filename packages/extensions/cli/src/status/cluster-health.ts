@@ -5,7 +5,7 @@ import {
   listNewestMembers,
   listStatuses,
   type NodeRow,
-} from "./status-table.js";
+} from "./status-table.ts";
 
 type Responses = readonly Pick<NodeRow, "status" | "isLagging">[];
 

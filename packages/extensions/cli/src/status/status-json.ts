@@ -1,5 +1,5 @@
 import type { MemberStatus, NodeStatus } from "@octopii/core";
-import { findLeader, findMembership, getAddress, getLag, type NodeRow } from "./status-table.js";
+import { findLeader, findMembership, getAddress, getLag, type NodeRow } from "./status-table.ts";
 
 /** The fields that `--json` copies from a node's status. They are null if they are unknown. */
 const copiedFields = [

@@ -1,7 +1,7 @@
 import type { MemberStatus, NodeStatus } from "@octopii/core";
-import { renderColumns } from "../data/row-table.js";
-import type { NodeReport } from "../dev/node-process.js";
-import { measureWidth, type Paint, plain, type Tone, truncate } from "../terminal/text.js";
+import { renderColumns } from "../data/row-table.ts";
+import type { NodeReport } from "../dev/node-process.ts";
+import { measureWidth, type Paint, plain, type Tone, truncate } from "../terminal/text.ts";
 
 /** One row of the status table. */
 export type NodeRow = Pick<NodeReport, "address" | "pid" | "status"> & {

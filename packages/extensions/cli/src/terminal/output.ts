@@ -3,8 +3,8 @@ import { fstatSync, writeFileSync } from "node:fs";
 import { createInterface, type Interface, type ReadLineOptions } from "node:readline";
 import { Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
-import { failedError } from "../errors.js";
-import { escapeText, revealControls } from "./text.js";
+import { failedError } from "../errors.ts";
+import { escapeText, revealControls } from "./text.ts";
 
 /** The standard streams and environment of the process. Tests substitute their own. */
 export interface Io {

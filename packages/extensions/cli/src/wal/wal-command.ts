@@ -12,11 +12,11 @@ import {
   verifyWalrus,
 } from "@octopii/walrus/tools";
 import type { Command } from "commander";
-import { parsePath } from "../command/argument-parsers.js";
-import { toAction } from "../command/command.js";
-import { describeError } from "../errors.js";
-import { validateDirectoryOwner } from "../files/ownership.js";
-import { type Io, isBrokenPipe, type Output, printResult } from "../terminal/output.js";
+import { parsePath } from "../command/argument-parsers.ts";
+import { toAction } from "../command/command.ts";
+import { describeError } from "../errors.ts";
+import { validateDirectoryOwner } from "../files/ownership.ts";
+import { type Io, isBrokenPipe, type Output, printResult } from "../terminal/output.ts";
 
 const help = `
 Examples:

@@ -11,10 +11,10 @@ import { createNode, keyValueClient, keyValueStore } from "@octopii/core";
 import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { findProgram } from "../../../../../tools/shared/find-program.js";
-import { temporaryDirectory } from "../support/directories.js";
-import { octopii } from "../support/in-process.js";
-import { checkBuild } from "../support/program.js";
+import { findProgram } from "../../../../../tools/shared/find-program.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { octopii } from "../support/in-process.ts";
+import { checkBuild } from "../support/program.ts";
 
 const directory = temporaryDirectory();
 const [rsync, minio] = [findProgram("rsync"), findProgram("minio")];

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { temporaryDirectory } from "../support/directories.js";
-import { octopii } from "../support/in-process.js";
-import { checkBuild, start } from "../support/program.js";
-import { createSingleNode } from "../support/single-node.js";
+import { temporaryDirectory } from "../support/directories.ts";
+import { octopii } from "../support/in-process.ts";
+import { checkBuild, start } from "../support/program.ts";
+import { createSingleNode } from "../support/single-node.ts";
 
 const directory = temporaryDirectory();
 

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { hashDirectory, temporaryDirectory } from "../support/directories.js";
-import { checkBuild, octopii, start } from "../support/program.js";
-import { createSingleNode, fill, type SingleNode } from "../support/single-node.js";
+import { hashDirectory, temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, octopii, start } from "../support/program.ts";
+import { createSingleNode, fill, type SingleNode } from "../support/single-node.ts";
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
 const root = temporaryDirectory();
@@ -280,7 +280,7 @@ describe("a node with a fatal error", () => {
 
 /** Writes until the node has exited. */
 async function fillUntilFull(node: SingleNode, ended: Promise<unknown>): Promise<void> {
-  const { connectStore } = await import("../../src/config/client-config.js");
+  const { connectStore } = await import("../../src/config/client-config.ts");
   const credentials = { ...node.client, authorities: node.authority.certificate };
   const client = await connectStore({
     cluster: "lone",

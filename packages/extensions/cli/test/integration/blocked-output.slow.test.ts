@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { closeSync, constants, openSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { temporaryDirectory } from "../support/directories.js";
-import { octopii } from "../support/in-process.js";
-import { checkBuild, eventually, program } from "../support/program.js";
-import { createSingleNode } from "../support/single-node.js";
+import { temporaryDirectory } from "../support/directories.ts";
+import { octopii } from "../support/in-process.ts";
+import { checkBuild, eventually, program } from "../support/program.ts";
+import { createSingleNode } from "../support/single-node.ts";
 
 const directory = temporaryDirectory();
 beforeAll(checkBuild);

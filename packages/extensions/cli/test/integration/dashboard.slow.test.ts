@@ -5,18 +5,18 @@ import { keyValueStore } from "@octopii/core";
 import { createDashboardHandler, serveHttp } from "@octopii/http";
 import { reservePort, reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { connectStore, readClientConfig } from "../../src/config/client-config.js";
-import { readVersion } from "../../src/version.js";
+import { connectStore, readClientConfig } from "../../src/config/client-config.ts";
+import { readVersion } from "../../src/version.ts";
 import {
   closeBrowser,
   executablePath,
   open,
   saveScreenshots,
   waitFor,
-} from "../support/browser.js";
-import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
-import { checkBuild, start } from "../support/program.js";
-import { handWrittenCounter, Service, typedCounter } from "../support/service.js";
+} from "../support/browser.ts";
+import { createDevDirectory, temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, start } from "../support/program.ts";
+import { handWrittenCounter, Service, typedCounter } from "../support/service.ts";
 
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 60_000 });
 const root = temporaryDirectory();

@@ -17,8 +17,8 @@ import type { AdminClient } from "@octopii/store/admin";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { connectAdminClient, readClientConfig } from "../../src/config/client-config.js";
-import { serveDashboard } from "../../src/dev/dashboard.js";
+import { connectAdminClient, readClientConfig } from "../../src/config/client-config.ts";
+import { serveDashboard } from "../../src/dev/dashboard.ts";
 import {
   borrowPage,
   closeBrowser,
@@ -26,10 +26,10 @@ import {
   open,
   saveScreenshots,
   waitFor,
-} from "../support/browser.js";
-import { markup, shop } from "../support/dashboard-store.js";
-import { temporaryDirectory } from "../support/directories.js";
-import { checkBuild, type Run, start } from "../support/program.js";
+} from "../support/browser.ts";
+import { markup, shop } from "../support/dashboard-store.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, type Run, start } from "../support/program.ts";
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
 const root = temporaryDirectory();

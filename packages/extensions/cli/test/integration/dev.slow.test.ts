@@ -2,9 +2,9 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { reservePort, reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, beforeAll, describe, expect, it, vi } from "vitest";
-import type { ClusterJson } from "../../src/status/status-json.js";
-import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
-import { checkBuild, eventually, isAlive, octopii, type Run, start } from "../support/program.js";
+import type { ClusterJson } from "../../src/status/status-json.ts";
+import { createDevDirectory, temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, eventually, isAlive, octopii, type Run, start } from "../support/program.ts";
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
 const root = temporaryDirectory();

@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { createCoordinator } from "@octopii/coordination";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { connectStore, readClientConfig } from "../../src/config/client-config.js";
-import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
-import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
-import { checkBuild, eventually, program } from "../support/program.js";
+import { connectStore, readClientConfig } from "../../src/config/client-config.ts";
+import { type DevCluster, openDevCluster } from "../../src/dev/cluster.ts";
+import { createDevDirectory, temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, eventually, program } from "../support/program.ts";
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
 const leaderTimeoutMs = 30_000;

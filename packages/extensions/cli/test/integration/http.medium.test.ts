@@ -1,9 +1,9 @@
 import { get } from "node:http";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { temporaryDirectory } from "../support/directories.js";
-import { checkBuild, eventually, octopii, start } from "../support/program.js";
-import { createSingleNode } from "../support/single-node.js";
+import { temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, eventually, octopii, start } from "../support/program.ts";
+import { createSingleNode } from "../support/single-node.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 const root = temporaryDirectory();

@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { temporaryDirectory } from "../support/directories.js";
-import { checkBuild, program, type Run, start } from "../support/program.js";
-import { createSingleNode } from "../support/single-node.js";
+import { temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, program, type Run, start } from "../support/program.ts";
+import { createSingleNode } from "../support/single-node.ts";
 
 const root = temporaryDirectory();
 

@@ -8,10 +8,10 @@ import {
 } from "@octopii/certificates";
 import { reservePort, reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { hashDirectory, temporaryDirectory } from "../support/directories.js";
-import { octopii, statusOfRunningNodes } from "../support/in-process.js";
-import { checkBuild, type Run, octopii as spawnOctopii, start } from "../support/program.js";
-import { createSingleNode, fill, type SingleNode } from "../support/single-node.js";
+import { hashDirectory, temporaryDirectory } from "../support/directories.ts";
+import { octopii, statusOfRunningNodes } from "../support/in-process.ts";
+import { checkBuild, type Run, octopii as spawnOctopii, start } from "../support/program.ts";
+import { createSingleNode, fill, type SingleNode } from "../support/single-node.ts";
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
 const root = temporaryDirectory();

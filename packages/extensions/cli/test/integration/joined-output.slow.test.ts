@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { defineStateMachine, verifyBackup } from "@octopii/core";
 import { defineStore, startNode, table } from "@octopii/store";
 import { beforeAll, describe, expect, it } from "vitest";
-import { temporaryDirectory } from "../support/directories.js";
-import { checkBuild, program } from "../support/program.js";
-import { Service } from "../support/service.js";
+import { temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, program } from "../support/program.ts";
+import { Service } from "../support/service.ts";
 
 const directory = temporaryDirectory();
 const output = join(directory, "output");

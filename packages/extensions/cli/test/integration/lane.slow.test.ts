@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { issueNodeCertificate } from "@octopii/certificates";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { temporaryDirectory } from "../support/directories.js";
-import { checkBuild, eventually, octopii, program, start } from "../support/program.js";
-import { createSingleNode, type SingleNode } from "../support/single-node.js";
+import { temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, eventually, octopii, program, start } from "../support/program.ts";
+import { createSingleNode, type SingleNode } from "../support/single-node.ts";
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
 const root = temporaryDirectory();

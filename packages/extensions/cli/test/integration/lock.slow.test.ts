@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
-import { temporaryDirectory } from "../support/directories.js";
-import { octopii } from "../support/in-process.js";
-import { type LossyNode, openLossyNode } from "../support/lossy-node.js";
-import { checkBuild, type Run, start } from "../support/program.js";
+import { temporaryDirectory } from "../support/directories.ts";
+import { octopii } from "../support/in-process.ts";
+import { type LossyNode, openLossyNode } from "../support/lossy-node.ts";
+import { checkBuild, type Run, start } from "../support/program.ts";
 
 const directory = temporaryDirectory();
 let node: LossyNode;

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { afterEach, beforeAll, expect, it, vi } from "vitest";
-import { temporaryDirectory } from "../support/directories.js";
-import { checkBuild, octopii, start } from "../support/program.js";
-import { createSingleNode } from "../support/single-node.js";
+import { temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, octopii, start } from "../support/program.ts";
+import { createSingleNode } from "../support/single-node.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 const root = temporaryDirectory();

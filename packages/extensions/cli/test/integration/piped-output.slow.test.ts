@@ -2,9 +2,9 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { issueClientCertificate } from "@octopii/certificates";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { temporaryDirectory } from "../support/directories.js";
-import { checkBuild, program, type Run, start } from "../support/program.js";
-import { createSingleNode } from "../support/single-node.js";
+import { temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, program, type Run, start } from "../support/program.ts";
+import { createSingleNode } from "../support/single-node.ts";
 
 const root = temporaryDirectory();
 beforeAll(checkBuild);

@@ -2,11 +2,11 @@ import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
-import { locatePackage } from "../../../../../tools/shared/workspace.js";
-import { type RunningApplication, startApplication } from "../support/application.js";
-import { temporaryDirectory } from "../support/directories.js";
-import { octopii } from "../support/in-process.js";
-import { checkBuild, start } from "../support/program.js";
+import { locatePackage } from "../../../../../tools/shared/workspace.ts";
+import { type RunningApplication, startApplication } from "../support/application.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { octopii } from "../support/in-process.ts";
+import { checkBuild, start } from "../support/program.ts";
 
 const repository = fileURLToPath(new URL("../../../../../", import.meta.url));
 const directory = temporaryDirectory();

@@ -1,9 +1,9 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { expect, it, onTestFinished } from "vitest";
-import { temporaryDirectory } from "../support/directories.js";
-import { checkBuild, program } from "../support/program.js";
-import { createSingleNode } from "../support/single-node.js";
+import { temporaryDirectory } from "../support/directories.ts";
+import { checkBuild, program } from "../support/program.ts";
+import { createSingleNode } from "../support/single-node.ts";
 
 const directory = temporaryDirectory();
 

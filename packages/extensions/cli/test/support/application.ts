@@ -10,7 +10,7 @@ import {
   startNode,
   table,
 } from "@octopii/store";
-import { createSingleNode } from "./single-node.js";
+import { createSingleNode } from "./single-node.ts";
 
 interface User {
   email: string;

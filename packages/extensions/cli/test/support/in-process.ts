@@ -1,5 +1,5 @@
 import { PassThrough } from "node:stream";
-import { run } from "../../src/program.js";
+import { run } from "../../src/program.ts";
 
 // The help imports every command. A test would otherwise import one within its own time limit, or
 // while it runs as another user.

@@ -10,8 +10,8 @@ import { createTransport, type Member } from "@octopii/core";
 import type { Connection, Transport } from "@octopii/interfaces";
 import { createStoreNode, type Engine, memoryEngine } from "@octopii/store";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
-import type { CoordinationClient } from "../../src/client/coordination-client.js";
-import { connectStore, readClientConfig } from "../../src/config/client-config.js";
+import type { CoordinationClient } from "../../src/client/coordination-client.ts";
+import { connectStore, readClientConfig } from "../../src/config/client-config.ts";
 
 /** An in-process, single-node cluster that can drop the response to a write after applying it. */
 export interface LossyNode {

@@ -2,8 +2,8 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { afterAll } from "vitest";
-import { repositoryRoot } from "../../../../../tools/shared/root.js";
-import { locatePackage } from "../../../../../tools/shared/workspace.js";
+import { repositoryRoot } from "../../../../../tools/shared/root.ts";
+import { locatePackage } from "../../../../../tools/shared/workspace.ts";
 
 /** The packages that the executable loads. Private packages are bundled into these. */
 const parts = [

@@ -16,7 +16,7 @@ import {
 } from "@octopii/core";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, onTestFinished, vi } from "vitest";
-import { octopii } from "./in-process.js";
+import { octopii } from "./in-process.ts";
 
 /** A replicated integer that uses no store. */
 export interface Counter {

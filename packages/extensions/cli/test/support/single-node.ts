@@ -7,8 +7,8 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
-import { connectStore } from "../../src/config/client-config.js";
-import { start } from "./program.js";
+import { connectStore } from "../../src/config/client-config.ts";
+import { start } from "./program.ts";
 
 /** The files of a single-node cluster, for testing configuration errors. */
 export interface SingleNode {

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { octopii } from "./in-process.js";
+import { octopii } from "./in-process.ts";
 
 export const mode = 0o700;
 

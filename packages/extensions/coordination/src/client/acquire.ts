@@ -1,10 +1,10 @@
 import { getErrorCode, linkSignals, onAbort, settlesWithin, toAbortError } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
-import { CoordinationError, isCoordinationError } from "../errors.js";
-import type { ClaimInput, ClaimKey, ClaimMode, Grant, LockMismatch } from "../module/types.js";
-import { followClaim, type Host, isLeaseNotFound, retry } from "./host.js";
-import { LeaseKeeper } from "./lease-keeper.js";
-import { parkWhileWaiting } from "./sessions.js";
+import { CoordinationError, isCoordinationError } from "../errors.ts";
+import type { ClaimInput, ClaimKey, ClaimMode, Grant, LockMismatch } from "../module/types.ts";
+import { followClaim, type Host, isLeaseNotFound, retry } from "./host.ts";
+import { LeaseKeeper } from "./lease-keeper.ts";
+import { parkWhileWaiting } from "./sessions.ts";
 
 interface AcquireRequest {
   readonly claim: Omit<ClaimInput, "lease">;

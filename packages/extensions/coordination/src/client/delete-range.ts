@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import type { CommandOptions } from "@octopii/store";
-import type { KeyRange } from "../module/types.js";
-import type { CoordinationStore } from "./host.js";
+import type { KeyRange } from "../module/types.ts";
+import type { CoordinationStore } from "./host.ts";
 
 const maxPageKeys = 1_000;
 

@@ -1,7 +1,7 @@
 import { getErrorCode, isObject, type Semaphore, sleep } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { isRetryable, isStoreError, type ModuleDefinition, type Store } from "@octopii/store";
-import type { Claim, CoordinationTypes } from "../module/types.js";
+import type { Claim, CoordinationTypes } from "../module/types.ts";
 
 export type CoordinationStore = Store<ModuleDefinition<CoordinationTypes>>;
 

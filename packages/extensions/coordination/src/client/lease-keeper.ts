@@ -1,9 +1,9 @@
 import { describeCause, onAbort, runDetached, sleep } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { CallOptions } from "@octopii/store";
-import { CoordinationError } from "../errors.js";
-import type { Renewal } from "../module/types.js";
-import { type Host, isLeaseNotFound, isTransient, retryDelayMs } from "./host.js";
+import { CoordinationError } from "../errors.ts";
+import type { Renewal } from "../module/types.ts";
+import { type Host, isLeaseNotFound, isTransient, retryDelayMs } from "./host.ts";
 
 const reasons = {
   released: "it was released",

@@ -1,6 +1,6 @@
 import { linkSignals, onAbort, sleep } from "@octopii/common";
-import type { Host } from "./host.js";
-import { LeaseKeeper } from "./lease-keeper.js";
+import type { Host } from "./host.ts";
+import { LeaseKeeper } from "./lease-keeper.ts";
 
 interface Session {
   readonly keeper: Promise<LeaseKeeper>;

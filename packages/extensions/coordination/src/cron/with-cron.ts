@@ -17,8 +17,8 @@ import {
   type TypesOf,
   table,
 } from "@octopii/store";
-import { Schedule } from "../io/schedule.js";
-import { toSchema } from "../module/inputs.js";
+import { Schedule } from "../io/schedule.ts";
+import { toSchema } from "../module/inputs.ts";
 
 /** When a command runs, or a job is enqueued. */
 export interface CronJob {

@@ -18,7 +18,7 @@ import {
   checkRange,
   checkTransaction,
   toSchema,
-} from "./inputs.js";
+} from "./inputs.ts";
 import {
   deleteKey,
   deletePage,
@@ -27,11 +27,11 @@ import {
   getRange,
   putKey,
   runTransaction,
-} from "./keys.js";
-import { checkpointLeaseTime, resumeLeaseTime } from "./lease-clock.js";
-import { expireLease, grantLease, renewLease, revokeLease } from "./leases.js";
-import { enqueueClaim, grantWaiters } from "./locks.js";
-import { parkLease } from "./parked-leases.js";
+} from "./keys.ts";
+import { checkpointLeaseTime, resumeLeaseTime } from "./lease-clock.ts";
+import { expireLease, grantLease, renewLease, revokeLease } from "./leases.ts";
+import { enqueueClaim, grantWaiters } from "./locks.ts";
+import { parkLease } from "./parked-leases.ts";
 import type {
   ClaimInput,
   ClaimKey,
@@ -40,7 +40,7 @@ import type {
   KeyRange,
   PutInput,
   Transaction,
-} from "./types.js";
+} from "./types.ts";
 
 /**
  * Checks at compile time that the handlers match the hand-written {@link CoordinationTypes}. If one

@@ -12,7 +12,7 @@ import type {
   Transaction,
   TransactionResult,
   Value,
-} from "./types.js";
+} from "./types.ts";
 
 export type Context = CommandContext<CoordinationTables>;
 type ReadContext = QueryContext<CoordinationTables>;

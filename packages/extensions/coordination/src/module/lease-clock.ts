@@ -1,5 +1,5 @@
-import type { Context } from "./keys.js";
-import type { LeaseClockRow } from "./types.js";
+import type { Context } from "./keys.ts";
+import type { LeaseClockRow } from "./types.ts";
 
 // Leases are measured in lease time: the store time minus all periods without a leader. Clients
 // cannot renew during such a period, so counting it would expire the leases of healthy clients.

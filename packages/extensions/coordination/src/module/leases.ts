@@ -1,8 +1,8 @@
-import { type Context, deleteKeys } from "./keys.js";
-import { getExpiryTimerKey, getLeaseTime, scheduleExpiry, startLeaseTime } from "./lease-clock.js";
-import { getGrant, removeClaim } from "./locks.js";
-import { parkedTimerMs, unparkAll } from "./parked-leases.js";
-import type { LeaseNotFound, Renewal } from "./types.js";
+import { type Context, deleteKeys } from "./keys.ts";
+import { getExpiryTimerKey, getLeaseTime, scheduleExpiry, startLeaseTime } from "./lease-clock.ts";
+import { getGrant, removeClaim } from "./locks.ts";
+import { parkedTimerMs, unparkAll } from "./parked-leases.ts";
+import type { LeaseNotFound, Renewal } from "./types.ts";
 
 /** Returns the id of the new lease. It is a revision, so it is never reused. */
 export function grantLease(context: Context, ttlMs: number): number {

@@ -1,5 +1,5 @@
-import type { Context } from "./keys.js";
-import { unparkGranted } from "./parked-leases.js";
+import type { Context } from "./keys.ts";
+import { unparkGranted } from "./parked-leases.ts";
 import type {
   Claim,
   ClaimInput,
@@ -8,7 +8,7 @@ import type {
   ClaimResult,
   Grant,
   HolderRow,
-} from "./types.js";
+} from "./types.ts";
 
 // Locks, elections, semaphores and read-write locks are all queues of claims. Claims are granted
 // strictly in order, so the holders are the start of the queue, and no claim overtakes a waiter.

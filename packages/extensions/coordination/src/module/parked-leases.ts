@@ -1,5 +1,5 @@
-import type { Context } from "./keys.js";
-import { getLeaseTime, scheduleExpiry } from "./lease-clock.js";
+import type { Context } from "./keys.ts";
+import { getLeaseTime, scheduleExpiry } from "./lease-clock.ts";
 
 // A lease that has waited long for a lock is parked on a session: a lease that all waiters of one
 // process share. It needs no keep-alives until it gets the lock or the session ends. From then on

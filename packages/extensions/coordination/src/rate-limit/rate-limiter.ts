@@ -14,9 +14,9 @@ import {
   type Table,
   table,
 } from "@octopii/store";
-import { aName, objectOf, toSchema } from "../module/inputs.js";
-import { aModuleName, toOperation } from "../module/operation.js";
-import type { AnyCommandContext, AnyStore } from "../module/types.js";
+import { aName, objectOf, toSchema } from "../module/inputs.ts";
+import { aModuleName, toOperation } from "../module/operation.ts";
+import type { AnyCommandContext, AnyStore } from "../module/types.ts";
 
 /** The rate of a limiter. All values are positive integers. */
 export interface RateLimiterOptions {

@@ -14,7 +14,7 @@ import type {
   TopicRange,
   TopicSeek,
   TopicStart,
-} from "./types.js";
+} from "./types.ts";
 
 interface MessageHeader {
   readonly offset: number;

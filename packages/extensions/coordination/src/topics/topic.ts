@@ -12,9 +12,9 @@ import {
   rule,
 } from "@octopii/common";
 import { defineModule, type LiveOptions, type LiveResult } from "@octopii/store";
-import { aName, objectOf, toSchema } from "../module/inputs.js";
-import { aModuleName, getCaller, toOperation } from "../module/operation.js";
-import { type FollowedPage, TopicLog, type TopicTail } from "./topic-log.js";
+import { aName, objectOf, toSchema } from "../module/inputs.ts";
+import { aModuleName, getCaller, toOperation } from "../module/operation.ts";
+import { type FollowedPage, TopicLog, type TopicTail } from "./topic-log.ts";
 import type {
   Topic,
   TopicCommit,
@@ -22,7 +22,7 @@ import type {
   TopicRange,
   TopicSeek,
   TopicStart,
-} from "./types.js";
+} from "./types.ts";
 
 const maxPageMessages = 1_000;
 const anOffset = integer(0);

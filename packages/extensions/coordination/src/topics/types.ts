@@ -7,7 +7,7 @@ import type {
   StandardSchema,
   StoreRejection,
 } from "@octopii/store";
-import type { AnyCommandContext, AnyContext, AnyStore } from "../module/types.js";
+import type { AnyCommandContext, AnyContext, AnyStore } from "../module/types.ts";
 
 /** The schema and the retention of a topic. */
 export interface TopicOptions<Value> {

@@ -1,7 +1,7 @@
-import type { DashboardState, MemberRow } from "../../src/index.js";
-import { Chart } from "../shared/chart.js";
-import { formatBytes, formatCount, formatTime } from "../shared/format.js";
-import { Bar, Grid } from "../shared/grid.js";
+import type { DashboardState, MemberRow } from "../../src/index.ts";
+import { Chart } from "../shared/chart.tsx";
+import { formatBytes, formatCount, formatTime } from "../shared/format.ts";
+import { Bar, Grid } from "../shared/grid.tsx";
 
 const headings = [
   "Node",

@@ -1,10 +1,10 @@
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
-import type { DashboardState } from "../../src/index.js";
-import { formatClock } from "../shared/format.js";
-import { locate, type Polled, usePoll } from "../shared/use-poll.js";
-import { ClusterPage } from "./cluster-page.js";
-import { isRunning, summarizeMembers } from "./summarize-members.js";
+import type { DashboardState } from "../../src/index.ts";
+import { formatClock } from "../shared/format.ts";
+import { locate, type Polled, usePoll } from "../shared/use-poll.ts";
+import { ClusterPage } from "./cluster-page.tsx";
+import { isRunning, summarizeMembers } from "./summarize-members.ts";
 
 const timeoutMs = 5_000;
 

@@ -1,5 +1,5 @@
 import { render } from "preact";
-import { Frame, useCluster } from "./frame.js";
+import { Frame, useCluster } from "./frame.tsx";
 
 function App() {
   return <Frame {...useCluster()} />;

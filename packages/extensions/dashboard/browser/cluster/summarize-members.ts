@@ -1,4 +1,4 @@
-import type { MemberRow } from "../../src/cluster-state.js";
+import type { MemberRow } from "../../src/cluster-state.ts";
 
 type Member = Pick<MemberRow, "role" | "problems">;
 

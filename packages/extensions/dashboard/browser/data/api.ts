@@ -1,6 +1,6 @@
-import type { DataReads, DataWrites, RowQuery, ShownPage } from "../../src/index.js";
-import { getMessage } from "../shared/format.js";
-import { locate, type Polled, usePoll } from "../shared/use-poll.js";
+import type { DataReads, DataWrites, RowQuery, ShownPage } from "../../src/index.ts";
+import { getMessage } from "../shared/format.ts";
+import { locate, type Polled, usePoll } from "../shared/use-poll.ts";
 
 type Api = DataReads & DataWrites;
 type Input<Name extends keyof Api> = Parameters<Api[Name]>[0];

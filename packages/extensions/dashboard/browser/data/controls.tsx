@@ -1,8 +1,8 @@
 import type { ComponentChildren, RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { getMessage } from "../shared/format.js";
-import { type Route, toHref } from "./route.js";
-import { reveal, revealLines } from "./value.js";
+import { getMessage } from "../shared/format.ts";
+import { type Route, toHref } from "./route.ts";
+import { reveal, revealLines } from "./value.tsx";
 
 export function Failure({ error }: { readonly error: string | undefined }) {
   if (error === undefined) return null;

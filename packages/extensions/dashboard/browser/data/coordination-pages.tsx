@@ -1,9 +1,9 @@
-import { formatDuration } from "../shared/format.js";
-import { Grid } from "../shared/grid.js";
-import { useRead, useRows } from "./api.js";
-import { Empty, Failure, Pager, usePaging } from "./controls.js";
-import { type PageProps, toHref } from "./route.js";
-import { getFields, reveal, Time, Value } from "./value.js";
+import { formatDuration } from "../shared/format.ts";
+import { Grid } from "../shared/grid.tsx";
+import { useRead, useRows } from "./api.ts";
+import { Empty, Failure, Pager, usePaging } from "./controls.tsx";
+import { type PageProps, toHref } from "./route.ts";
+import { getFields, reveal, Time, Value } from "./value.tsx";
 
 export function CronPage({ store }: PageProps) {
   const paging = usePaging();

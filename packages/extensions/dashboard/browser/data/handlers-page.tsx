@@ -1,11 +1,11 @@
 import { useRef, useState } from "preact/hooks";
-import { Chart } from "../shared/chart.js";
-import { formatCompact, formatCount, formatDuration } from "../shared/format.js";
-import { Bar } from "../shared/grid.js";
-import { usePoll } from "../shared/use-poll.js";
-import { type Output, read } from "./api.js";
-import { Empty, Failure, OpenableRow } from "./controls.js";
-import { getId, getQuantileMs, subtract, sumByHandler, type Totals } from "./handler-totals.js";
+import { Chart } from "../shared/chart.tsx";
+import { formatCompact, formatCount, formatDuration } from "../shared/format.ts";
+import { Bar } from "../shared/grid.tsx";
+import { usePoll } from "../shared/use-poll.ts";
+import { type Output, read } from "./api.ts";
+import { Empty, Failure, OpenableRow } from "./controls.tsx";
+import { getId, getQuantileMs, subtract, sumByHandler, type Totals } from "./handler-totals.ts";
 
 /** The calls between two polls. */
 interface Interval {

@@ -1,8 +1,8 @@
 import { Fragment } from "preact";
 import { useState } from "preact/hooks";
-import { formatCompact, formatCount, formatDuration } from "../shared/format.js";
-import { Grid } from "../shared/grid.js";
-import { type Output, useRead, write } from "./api.js";
+import { formatCompact, formatCount, formatDuration } from "../shared/format.ts";
+import { Grid } from "../shared/grid.tsx";
+import { type Output, useRead, write } from "./api.ts";
 import {
   Action,
   Drawer,
@@ -12,9 +12,9 @@ import {
   OpenableRow,
   Pager,
   usePaging,
-} from "./controls.js";
-import { navigate, type PageProps, type Route } from "./route.js";
-import { formatJson, reveal, revealLines, Time, Value } from "./value.js";
+} from "./controls.tsx";
+import { navigate, type PageProps, type Route } from "./route.ts";
+import { formatJson, reveal, revealLines, Time, Value } from "./value.tsx";
 
 type JobType = Output<"jobTypes">[number];
 type Job = NonNullable<Output<"job">>;

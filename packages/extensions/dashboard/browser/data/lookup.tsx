@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
-import type { RowQuery } from "../../src/index.js";
-import { formatCount } from "../shared/format.js";
-import type { Output } from "./api.js";
-import { reveal } from "./value.js";
+import type { RowQuery } from "../../src/index.ts";
+import { formatCount } from "../shared/format.ts";
+import type { Output } from "./api.ts";
+import { reveal } from "./value.tsx";
 
 export type Table = Output<"describe">["tables"][number];
 

@@ -1,13 +1,13 @@
 import { render } from "preact";
-import { Frame, useCluster } from "../cluster/frame.js";
-import { useRead } from "./api.js";
-import { Failure, NavLink } from "./controls.js";
-import { CronPage, LocksPage } from "./coordination-pages.js";
-import { HandlersPage } from "./handlers-page.js";
-import { JobsPage } from "./jobs-page.js";
-import { useRoute } from "./route.js";
-import { TablesPage } from "./tables-page.js";
-import { TimersPage } from "./timers-page.js";
+import { Frame, useCluster } from "../cluster/frame.tsx";
+import { useRead } from "./api.ts";
+import { Failure, NavLink } from "./controls.tsx";
+import { CronPage, LocksPage } from "./coordination-pages.tsx";
+import { HandlersPage } from "./handlers-page.tsx";
+import { JobsPage } from "./jobs-page.tsx";
+import { useRoute } from "./route.ts";
+import { TablesPage } from "./tables-page.tsx";
+import { TimersPage } from "./timers-page.tsx";
 
 /** A page with a `table` exists only for a store that has it. */
 const pages = [

@@ -1,5 +1,5 @@
-import { useEventValue } from "../shared/use-poll.js";
-import type { Output } from "./api.js";
+import { useEventValue } from "../shared/use-poll.ts";
+import type { Output } from "./api.ts";
 
 /** The page and its selection. It is in the fragment of the URL, so that a reload keeps it. */
 export type Route = Readonly<Record<string, string | undefined>>;

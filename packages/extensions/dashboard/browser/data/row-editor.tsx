@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
-import type { ShownRow } from "../../src/index.js";
-import { write } from "./api.js";
-import { Action, Drawer, Failure } from "./controls.js";
-import { formatJson, Time } from "./value.js";
+import type { ShownRow } from "../../src/index.ts";
+import { write } from "./api.ts";
+import { Action, Drawer, Failure } from "./controls.tsx";
+import { formatJson, Time } from "./value.tsx";
 
 /** Shows a row as it was when it was opened. A write fails if the row has changed since. */
 export function RowEditor(props: {

@@ -1,13 +1,13 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import type { RowQuery, ShownRow } from "../../src/index.js";
-import { formatBytes, formatCompact, formatCount } from "../shared/format.js";
-import { usePoll } from "../shared/use-poll.js";
-import { type Output, read, useRows } from "./api.js";
-import { Empty, Failure, NavLink, OpenableRow, Pager, usePaging } from "./controls.js";
-import { Lookup, type Table } from "./lookup.js";
-import type { PageProps } from "./route.js";
-import { RowEditor } from "./row-editor.js";
-import { getFields, reveal, Time, Value } from "./value.js";
+import type { RowQuery, ShownRow } from "../../src/index.ts";
+import { formatBytes, formatCompact, formatCount } from "../shared/format.ts";
+import { usePoll } from "../shared/use-poll.ts";
+import { type Output, read, useRows } from "./api.ts";
+import { Empty, Failure, NavLink, OpenableRow, Pager, usePaging } from "./controls.tsx";
+import { Lookup, type Table } from "./lookup.tsx";
+import type { PageProps } from "./route.ts";
+import { RowEditor } from "./row-editor.tsx";
+import { getFields, reveal, Time, Value } from "./value.tsx";
 
 const maxColumns = 30;
 /** Measuring reads a whole table, so it is repeated rarely, and rarer for a large one. */

@@ -1,10 +1,10 @@
 import { useState } from "preact/hooks";
-import { formatCompact } from "../shared/format.js";
-import { Grid } from "../shared/grid.js";
-import { type Output, useRead, write } from "./api.js";
-import { Action, Empty, Failure, NavLink, Pager, usePaging } from "./controls.js";
-import type { PageProps } from "./route.js";
-import { reveal, Time, Value } from "./value.js";
+import { formatCompact } from "../shared/format.ts";
+import { Grid } from "../shared/grid.tsx";
+import { type Output, useRead, write } from "./api.ts";
+import { Action, Empty, Failure, NavLink, Pager, usePaging } from "./controls.tsx";
+import type { PageProps } from "./route.ts";
+import { reveal, Time, Value } from "./value.tsx";
 
 const labels = { retry: "Run now", cancel: "Cancel", pause: "Pause", resume: "Resume" };
 

@@ -1,4 +1,4 @@
-import { formatDuration, formatTime } from "../shared/format.js";
+import { formatDuration, formatTime } from "../shared/format.ts";
 
 const maxCellChars = 200;
 const maxIndentedChars = 100_000;

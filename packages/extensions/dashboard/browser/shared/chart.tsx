@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
-import { formatClock, formatCompact } from "./format.js";
+import { formatClock, formatCompact } from "./format.ts";
 
 interface ChartProps {
   readonly id: string;

@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import { getMessage } from "./format.js";
+import { getMessage } from "./format.ts";
 
 /** The last result, which stays while later attempts fail. */
 export interface Polled<Data> {

@@ -1,8 +1,8 @@
 import { aFunction, checkArgument } from "@octopii/common";
 import { systemClock } from "@octopii/system";
-import { createRouter, type HttpHandler } from "../router.js";
-import type { PollMembers } from "./member-report.js";
-import { createDashboardRoutes, Monitor } from "./monitor.js";
+import { createRouter, type HttpHandler } from "../router.ts";
+import type { PollMembers } from "./member-report.ts";
+import { createDashboardRoutes, Monitor } from "./monitor.ts";
 
 /** A handler that serves only the dashboard. */
 export interface DashboardHandler extends HttpHandler {

@@ -7,9 +7,9 @@ import {
   type Sample,
 } from "@octopii/dashboard";
 import type { Clock, NodeId } from "@octopii/interfaces";
-import { describeAlarm, findProblems } from "../problems.js";
-import { createReply, type Routes } from "../router.js";
-import type { MemberReport, PollMembers } from "./member-report.js";
+import { describeAlarm, findProblems } from "../problems.ts";
+import { createReply, type Routes } from "../router.ts";
+import type { MemberReport, PollMembers } from "./member-report.ts";
 
 const maxEvents = 100;
 

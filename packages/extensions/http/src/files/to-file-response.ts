@@ -2,16 +2,16 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Readable } from "node:stream";
 import { checkArgument, checkOptions, getErrorCode, objectOrEmpty, rule } from "@octopii/common";
 import type { FileInfo, Files } from "@octopii/core";
-import { HttpError } from "../errors.js";
-import { describeContent } from "./describe-content.js";
+import { HttpError } from "../errors.ts";
+import { describeContent } from "./describe-content.ts";
 import {
   type ByteRange,
   formatEntityTag,
   planResponse,
   type ReadHeader,
   type ResponsePlan,
-} from "./plan-response.js";
-import { toBody } from "./to-body.js";
+} from "./plan-response.ts";
+import { toBody } from "./to-body.ts";
 
 /** Options of {@link toFileResponse}. Both may come from the user who uploaded the file. */
 export interface FileResponseOptions {

@@ -13,7 +13,7 @@ import {
   rule,
 } from "@octopii/common";
 import { createHttpServer } from "@octopii/system";
-import { HttpError } from "../errors.js";
+import { HttpError } from "../errors.ts";
 
 /** Options of {@link serveHttp}. */
 export interface ServeHttpOptions {

@@ -1,7 +1,7 @@
 import { checkArgument, checkOptions, withMethods } from "@octopii/common";
 import { register } from "prom-client";
-import { Exporter, type MetricsRegistry } from "./exporter.js";
-import type { ObservedNode } from "./node-series.js";
+import { Exporter, type MetricsRegistry } from "./exporter.ts";
+import type { ObservedNode } from "./node-series.ts";
 
 /** Options of {@link collectMetrics}. */
 export interface CollectMetricsOptions {

@@ -1,10 +1,10 @@
 import type { MetricSample } from "@octopii/core";
 import type { MetricLabels } from "@octopii/interfaces";
 import { Counter, Gauge, Histogram, type Registry } from "prom-client";
-import { buckets, descriptions, sampledHistograms } from "./descriptions.js";
-import { watchEventLoopDelay } from "./io/event-loop-delay.js";
-import type { ObservedNode } from "./node-series.js";
-import { NodeSeries } from "./node-series.js";
+import { buckets, descriptions, sampledHistograms } from "./descriptions.ts";
+import { watchEventLoopDelay } from "./io/event-loop-delay.ts";
+import type { ObservedNode } from "./node-series.ts";
+import { NodeSeries } from "./node-series.ts";
 
 /** A `Registry` of prom-client 14 or 15, in the Prometheus or the OpenMetrics format. */
 export type MetricsRegistry = Pick<

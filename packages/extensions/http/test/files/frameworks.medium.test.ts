@@ -11,8 +11,8 @@ import express, { type ErrorRequestHandler } from "express";
 import Fastify from "fastify";
 import { Hono } from "hono";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { sendResponse, toErrorResponse, toFileResponse } from "../../src/index.js";
-import { album, listen, startNode, waitLimit, watchFiles } from "./support.js";
+import { sendResponse, toErrorResponse, toFileResponse } from "../../src/index.ts";
+import { album, listen, startNode, waitLimit, watchFiles } from "./support.ts";
 
 interface Backend {
   readonly files: Files;

@@ -12,9 +12,9 @@ import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { chromium } from "playwright-core";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { type FileResponseOptions, sendResponse, toFileResponse } from "../../src/index.js";
-import { requireProgram } from "../metrics/programs.js";
-import { listen, startNode, waitLimit, watchFiles } from "./support.js";
+import { type FileResponseOptions, sendResponse, toFileResponse } from "../../src/index.ts";
+import { requireProgram } from "../metrics/programs.ts";
+import { listen, startNode, waitLimit, watchFiles } from "./support.ts";
 
 const files = watchFiles((await startNode()).files);
 

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import { type FileResponseOptions, toFileResponse } from "../../src/index.js";
-import { startNode, waitLimit, watchFiles } from "./support.js";
+import { type FileResponseOptions, toFileResponse } from "../../src/index.ts";
+import { startNode, waitLimit, watchFiles } from "./support.ts";
 
 const { files } = await startNode();
 const put = (name: string, text: string) => files.put(name, Buffer.from(text), { replace: true });

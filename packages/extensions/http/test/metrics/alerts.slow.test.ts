@@ -2,8 +2,8 @@ import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { descriptions } from "../../src/metrics/descriptions.js";
-import { createDirectory, requireProgram, root, rulesFile } from "./programs.js";
+import { descriptions } from "../../src/metrics/descriptions.ts";
+import { createDirectory, requireProgram, root, rulesFile } from "./programs.ts";
 
 const rules = readFileSync(rulesFile, "utf8");
 const findAll = (text: string, pattern: RegExp): string[] => text.match(pattern) ?? [];

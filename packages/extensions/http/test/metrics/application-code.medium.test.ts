@@ -4,8 +4,8 @@ import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { createCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { Registry } from "prom-client";
 import { expect, test } from "vitest";
-import type { ObservedNode } from "../../src/metrics/node-series.js";
-import { collect, read } from "./support.js";
+import type { ObservedNode } from "../../src/metrics/node-series.ts";
+import { collect, read } from "./support.ts";
 
 function end(_: object, result: string): void {
   if (result === "rejected") throw new Rejection("No.");

@@ -3,9 +3,9 @@ import { members } from "@octopii/test-helpers/simulated-cluster";
 import { createCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { Counter, Registry, register } from "prom-client";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { collectMetrics } from "../../src/index.js";
-import { descriptions } from "../../src/metrics/descriptions.js";
-import { collect, read } from "./support.js";
+import { collectMetrics } from "../../src/index.ts";
+import { descriptions } from "../../src/metrics/descriptions.ts";
+import { collect, read } from "./support.ts";
 
 const definition = defineStore({
   name: "test",

@@ -8,9 +8,9 @@ import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { Registry } from "prom-client";
 import { expect, onTestFinished, test } from "vitest";
-import { createHttpHandler, serveHttp } from "../../src/index.js";
-import { createDirectory, requireProgram, rulesFile } from "./programs.js";
-import { collect, read } from "./support.js";
+import { createHttpHandler, serveHttp } from "../../src/index.ts";
+import { createDirectory, requireProgram, rulesFile } from "./programs.ts";
+import { collect, read } from "./support.ts";
 
 const cluster = "test";
 const definition = defineStore({ name: "test", commands: { ping: () => 1 } });

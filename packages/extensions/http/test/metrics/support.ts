@@ -1,7 +1,7 @@
 import type { Registry } from "prom-client";
 import { onTestFinished } from "vitest";
-import { collectMetrics, type MetricsCollector } from "../../src/index.js";
-import type { ObservedNode } from "../../src/metrics/node-series.js";
+import { collectMetrics, type MetricsCollector } from "../../src/index.ts";
+import type { ObservedNode } from "../../src/metrics/node-series.ts";
 
 /** Collects a node's metrics until the test ends. */
 export function collect(node: ObservedNode, registry: Registry): MetricsCollector {

@@ -5,12 +5,12 @@ import type {
   inferProcedureInput,
   inferSubscriptionOutput,
 } from "@trpc/server";
-import { encodeInput, type Query } from "../protocol.js";
-import { createQueryOptions, type LiveQueryOptions } from "./io/query-options.js";
-import type { Endpoint } from "./io/read-events.js";
-import { resolveUrl } from "./io/resolve-url.js";
-import type { LiveState } from "./live-state.js";
-import { Subscriptions } from "./subscriptions.js";
+import { encodeInput, type Query } from "../protocol.ts";
+import { createQueryOptions, type LiveQueryOptions } from "./io/query-options.ts";
+import type { Endpoint } from "./io/read-events.ts";
+import { resolveUrl } from "./io/resolve-url.ts";
+import type { LiveState } from "./live-state.ts";
+import { Subscriptions } from "./subscriptions.ts";
 
 /** Options of {@link createLiveClient}. */
 export interface LiveClientOptions {

@@ -1,3 +1,3 @@
-export { createLiveClient, type LiveClient, type LiveProcedure } from "./create-live-client.js";
-export type { LiveQueryOptions } from "./io/query-options.js";
-export { LiveError, type LiveState } from "./live-state.js";
+export { createLiveClient, type LiveClient, type LiveProcedure } from "./create-live-client.ts";
+export type { LiveQueryOptions } from "./io/query-options.ts";
+export { LiveError, type LiveState } from "./live-state.ts";

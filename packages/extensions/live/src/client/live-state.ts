@@ -1,5 +1,5 @@
-import { decodeValue } from "../protocol.js";
-import type { Update } from "./io/connection.js";
+import { decodeValue } from "../protocol.ts";
+import type { Update } from "./io/connection.ts";
 
 /**
  * Why a live query has no current result. Besides the codes of rejections, tRPC and the store:

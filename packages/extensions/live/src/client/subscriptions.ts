@@ -1,9 +1,9 @@
-import { maxInputLength, type Query } from "../protocol.js";
-import { Connection, type LiveEvent, type Update } from "./io/connection.js";
-import type { Endpoint } from "./io/read-events.js";
-import { Tab } from "./io/tab.js";
-import { watchVisibility } from "./io/visibility.js";
-import { type LiveState, toLiveState } from "./live-state.js";
+import { maxInputLength, type Query } from "../protocol.ts";
+import { Connection, type LiveEvent, type Update } from "./io/connection.ts";
+import type { Endpoint } from "./io/read-events.ts";
+import { Tab } from "./io/tab.ts";
+import { watchVisibility } from "./io/visibility.ts";
+import { type LiveState, toLiveState } from "./live-state.ts";
 
 interface Subscription {
   readonly query: Query;

@@ -20,13 +20,13 @@ import {
   type inferRouterContext,
   TRPCError,
 } from "@trpc/server";
-import { decodeInput } from "../protocol.js";
-import { Callers } from "./io/callers.js";
-import { EventStream } from "./io/event-stream.js";
-import { isProduction, printError } from "./io/process.js";
-import { type GroupContext, QueryGroup } from "./io/query-group.js";
-import { type Call, countCallsWithin, type RequestedQueries, readQueries } from "./read-queries.js";
-import { toBudgetFailure, toFailure } from "./to-failure.js";
+import { decodeInput } from "../protocol.ts";
+import { Callers } from "./io/callers.ts";
+import { EventStream } from "./io/event-stream.ts";
+import { isProduction, printError } from "./io/process.ts";
+import { type GroupContext, QueryGroup } from "./io/query-group.ts";
+import { type Call, countCallsWithin, type RequestedQueries, readQueries } from "./read-queries.ts";
+import { toBudgetFailure, toFailure } from "./to-failure.ts";
 
 /** Options of {@link createLiveHandler}. */
 export interface LiveHandlerOptions<Router extends AnyTRPCRouter> {

@@ -1,4 +1,4 @@
-import { decodeInput, maxInputLength } from "../protocol.js";
+import { decodeInput, maxInputLength } from "../protocol.ts";
 
 /** A query of a request. */
 export interface Call {

@@ -1,7 +1,7 @@
 import { getErrorCode, isObject, objectOrEmpty } from "@octopii/common";
 import type { TRPCError } from "@trpc/server";
 import { getHTTPStatusCodeFromError } from "@trpc/server/http";
-import { encodeValue, type Failure, isTemporaryStatus } from "../protocol.js";
+import { encodeValue, type Failure, isTemporaryStatus } from "../protocol.ts";
 
 /** Marks a `Rejection`. Importing `isRejection` would load all of core. */
 const rejectionKey = Symbol.for("octopii.rejection");

@@ -2,8 +2,8 @@ import { setImmediate } from "node:timers/promises";
 import { objectOrEmpty, trackFileOperation } from "@octopii/common";
 import type { EngineReader } from "@octopii/store";
 import { type Database, open, type RootDatabase } from "lmdb";
-import { decodeRow, encodeRow, validateKey } from "../stored-row.js";
-import { checkReadBuffer, markReadBuffer } from "./read-buffer.js";
+import { decodeRow, encodeRow, validateKey } from "../stored-row.ts";
+import { checkReadBuffer, markReadBuffer } from "./read-buffer.ts";
 
 type Rows = Database<Uint8Array, string>;
 

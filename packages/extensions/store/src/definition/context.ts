@@ -1,8 +1,8 @@
-import type { TableDefinition } from "./define-table.js";
-import type { StoreRejection } from "./errors.js";
-import type { EnqueueOptions, JobTable, ReadonlyJobTable } from "./jobs.js";
-import type { ReadonlyTable, Table } from "./table.js";
-import type { TimerOptions } from "./timers.js";
+import type { TableDefinition } from "./define-table.ts";
+import type { StoreRejection } from "./errors.ts";
+import type { EnqueueOptions, JobTable, ReadonlyJobTable } from "./jobs.ts";
+import type { ReadonlyTable, Table } from "./table.ts";
+import type { TimerOptions } from "./timers.ts";
 
 /** Table definitions by name. */
 export type Tables = Readonly<Record<string, TableDefinition>>;

@@ -14,13 +14,13 @@ import {
 } from "@octopii/common";
 import type { AsSchema, Handlers, OutputOf } from "@octopii/interfaces";
 import type { StandardSchema } from "@octopii/rpc";
-import type { CommandContext, QueryContext, Tables } from "./context.js";
-import type { Migration, ModuleDefinition, ModuleTypes, StoreDefinition } from "./definition.js";
-import { StoreError, type StoreErrorCode } from "./errors.js";
-import { jobRules } from "./job-settings.js";
-import type { DeadLetter, JobSettings } from "./jobs.js";
-import { namePattern } from "./rules.js";
-import type { InputOf, JobContext, JobInputOf, TypesOf } from "./store.js";
+import type { CommandContext, QueryContext, Tables } from "./context.ts";
+import type { Migration, ModuleDefinition, ModuleTypes, StoreDefinition } from "./definition.ts";
+import { StoreError, type StoreErrorCode } from "./errors.ts";
+import { jobRules } from "./job-settings.ts";
+import type { DeadLetter, JobSettings } from "./jobs.ts";
+import { namePattern } from "./rules.ts";
+import type { InputOf, JobContext, JobInputOf, TypesOf } from "./store.ts";
 
 type Empty = Record<never, never>;
 

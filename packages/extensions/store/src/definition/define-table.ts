@@ -7,8 +7,8 @@ import {
   text,
 } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import { expiryRules, namePattern } from "./rules.js";
-import type { ExpiryOptions, Key } from "./table.js";
+import { expiryRules, namePattern } from "./rules.ts";
+import type { ExpiryOptions, Key } from "./table.ts";
 
 /** The values of an indexed field. Null and a missing field are equal, and sort first. */
 export type IndexValue = string | number | boolean | Date | null | undefined;

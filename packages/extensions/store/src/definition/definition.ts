@@ -1,7 +1,7 @@
 import type { Access } from "@octopii/interfaces";
 import type { StandardSchema } from "@octopii/rpc";
-import type { CommandContext, QueryContext, Tables } from "./context.js";
-import type { JobDefinition } from "./jobs.js";
+import type { CommandContext, QueryContext, Tables } from "./context.ts";
+import type { JobDefinition } from "./jobs.ts";
 
 export type { Access };
 

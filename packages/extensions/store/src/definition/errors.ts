@@ -8,7 +8,7 @@ import type {
   CodedErrorOptions,
   Outcome,
 } from "@octopii/interfaces";
-import type { Key } from "./table.js";
+import type { Key } from "./table.ts";
 
 /**
  * The codes of {@link StoreError}: those of `CallErrorCode`, such as `OCTOPII_TIMEOUT`, and

@@ -1,4 +1,4 @@
-import type { Key } from "./table.js";
+import type { Key } from "./table.ts";
 
 /** One row of an import. */
 export interface ImportRow {

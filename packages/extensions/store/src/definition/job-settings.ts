@@ -11,7 +11,7 @@ import {
   type Rule,
   rule,
 } from "@octopii/common";
-import type { JobDefinition, JobSettings } from "./jobs.js";
+import type { JobDefinition, JobSettings } from "./jobs.ts";
 
 /** The longest delay between two attempts. */
 export const maxRetryDelayMs = 3_600_000;

@@ -1,5 +1,5 @@
-import type { StoreDefinition } from "./definition.js";
-import type { Store } from "./store.js";
+import type { StoreDefinition } from "./definition.ts";
+import type { Store } from "./store.ts";
 
 /** The result of {@link openStore}. */
 export interface OpenedStore<D extends StoreDefinition = StoreDefinition> extends Store<D> {

@@ -1,4 +1,4 @@
-import type { CommandOptions, QueryOptions } from "./store.js";
+import type { CommandOptions, QueryOptions } from "./store.ts";
 
 /**
  * A timer that has not fired yet. If all of its attempts fail, it becomes a dead letter, which is

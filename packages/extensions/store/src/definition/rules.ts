@@ -1,5 +1,5 @@
 import { isObject, type Rule, type Rules, rule, text, withMethods } from "@octopii/common";
-import type { ExpiryOptions } from "./table.js";
+import type { ExpiryOptions } from "./table.ts";
 
 export const aTtl: Rule = rule(
   "a positive number of milliseconds, or Infinity",

@@ -2,9 +2,9 @@ import type { Consistency } from "@octopii/core";
 import { isRejection as isAnyRejection, type Rejection } from "@octopii/core/client";
 import type { InputOf, ReturnOf } from "@octopii/interfaces";
 import type { StandardSchema } from "@octopii/rpc";
-import type { TableDefinition } from "./define-table.js";
-import type { ModuleDefinition } from "./definition.js";
-import type { KeyExists, StoreRejection, UniqueViolation } from "./errors.js";
+import type { TableDefinition } from "./define-table.ts";
+import type { ModuleDefinition } from "./definition.ts";
+import type { KeyExists, StoreRejection, UniqueViolation } from "./errors.ts";
 import type {
   EnqueueOptions,
   Job,
@@ -14,10 +14,10 @@ import type {
   JobTypeStatus,
   Worker,
   WorkerOptions,
-} from "./jobs.js";
-import type { LiveOptions, LiveResult } from "./live.js";
-import type { Key } from "./table.js";
-import type { Watch } from "./watch.js";
+} from "./jobs.ts";
+import type { LiveOptions, LiveResult } from "./live.ts";
+import type { Key } from "./table.ts";
+import type { Watch } from "./watch.ts";
 
 /** The deadline and cancellation of one call. */
 export interface CallOptions {

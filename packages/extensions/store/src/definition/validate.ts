@@ -7,9 +7,9 @@ import {
   validateInput,
 } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import { containsInheritedName } from "./contains-inherited-name.js";
-import { createAsyncError } from "./define-store.js";
-import { createValueError, StoreError } from "./errors.js";
+import { containsInheritedName } from "./contains-inherited-name.ts";
+import { createAsyncError } from "./define-store.ts";
+import { createValueError, StoreError } from "./errors.ts";
 
 /**
  * Runs a schema without throwing for an invalid value. `subject` names its owner in errors.

@@ -1,5 +1,5 @@
-import type { TableDefinition } from "./define-table.js";
-import type { Key, KeyPrefix } from "./table.js";
+import type { TableDefinition } from "./define-table.ts";
+import type { Key, KeyPrefix } from "./table.ts";
 
 /** One row that a command wrote. */
 export interface Change<Value = unknown, K extends Key = Key> {

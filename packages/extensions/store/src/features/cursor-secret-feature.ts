@@ -1,8 +1,8 @@
 import { sleep } from "@octopii/common";
-import { encodeValue } from "../data/encoding/values.js";
-import { type CursorSecret, cursorSecretKey } from "../data/tables/cursor-cipher.js";
-import type { Transaction } from "../execution/executor/transaction.js";
-import type { Feature, StoreParts } from "../schema/store-parts.js";
+import { encodeValue } from "../data/encoding/values.ts";
+import { type CursorSecret, cursorSecretKey } from "../data/tables/cursor-cipher.ts";
+import type { Transaction } from "../execution/executor/transaction.ts";
+import type { Feature, StoreParts } from "../schema/store-parts.ts";
 
 const pollMs = 1_000;
 const keyBytes = 32;

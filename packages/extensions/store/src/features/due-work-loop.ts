@@ -1,7 +1,7 @@
 import { onAbort } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
-import type { Write } from "../data/encoding/rows.js";
-import type { StoreParts } from "../schema/store-parts.js";
+import type { Write } from "../data/encoding/rows.ts";
+import type { StoreParts } from "../schema/store-parts.ts";
 
 /** A scheduler's timer is monotonic, so the loop wakes this often to notice a jump of log time. */
 const maxSleepMs = 10_000;

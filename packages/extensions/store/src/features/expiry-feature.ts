@@ -1,13 +1,13 @@
-import { catalogKey } from "../data/machine/catalog.js";
-import { decodeExpiry, expiriesTable, findRowExpiry } from "../data/tables/expiries.js";
-import { maxRowsPerSweep, sweepRows } from "../data/tables/write-row.js";
-import { isStoreError } from "../definition/errors.js";
-import { paceSteps } from "../execution/executor/paced-steps.js";
-import type { ReadTransaction } from "../execution/executor/transaction.js";
-import { deleteExpiredKeys, findKeyExpiry } from "../execution/requests/idempotency.js";
-import { deleteExpiredRecords, findRecordExpiry } from "../execution/requests/run-batch.js";
-import type { Feature, StoreParts } from "../schema/store-parts.js";
-import { DueWorkLoop } from "./due-work-loop.js";
+import { catalogKey } from "../data/machine/catalog.ts";
+import { decodeExpiry, expiriesTable, findRowExpiry } from "../data/tables/expiries.ts";
+import { maxRowsPerSweep, sweepRows } from "../data/tables/write-row.ts";
+import { isStoreError } from "../definition/errors.ts";
+import { paceSteps } from "../execution/executor/paced-steps.ts";
+import type { ReadTransaction } from "../execution/executor/transaction.ts";
+import { deleteExpiredKeys, findKeyExpiry } from "../execution/requests/idempotency.ts";
+import { deleteExpiredRecords, findRecordExpiry } from "../execution/requests/run-batch.ts";
+import type { Feature, StoreParts } from "../schema/store-parts.ts";
+import { DueWorkLoop } from "./due-work-loop.ts";
 
 /** Lets many expired rows share a log entry. Watches report the deletions up to this much later. */
 const minSleepMs = 100;

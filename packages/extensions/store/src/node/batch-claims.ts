@@ -1,11 +1,11 @@
 import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
-import { maxInterruptions } from "../execution/executor/attempts.js";
-import { createNotLeaderError } from "../execution/executor/executor.js";
-import type { Transaction } from "../execution/executor/transaction.js";
-import { maxGuardedMs } from "../execution/executor/watchdog.js";
-import type { Batch } from "../execution/requests/batch.js";
-import { canRecord, findResponse, writeRecord } from "../execution/requests/run-batch.js";
-import type { Feature, StoreParts } from "../schema/store-parts.js";
+import { maxInterruptions } from "../execution/executor/attempts.ts";
+import { createNotLeaderError } from "../execution/executor/executor.ts";
+import type { Transaction } from "../execution/executor/transaction.ts";
+import { maxGuardedMs } from "../execution/executor/watchdog.ts";
+import type { Batch } from "../execution/requests/batch.ts";
+import { canRecord, findResponse, writeRecord } from "../execution/requests/run-batch.ts";
+import type { Feature, StoreParts } from "../schema/store-parts.ts";
 
 /** `processId` is null once its process has closed. `count` numbers the claims of one batch. */
 type Claim = [processId: number | null, nodeId: number, count: number];

@@ -1,6 +1,6 @@
 import { anObject, checkArgument } from "@octopii/common";
-import { aDefinition } from "../definition/rules.js";
-import { checkRuntime } from "../remote/client/io/check-runtime.js";
+import { aDefinition } from "../definition/rules.ts";
+import { checkRuntime } from "../remote/client/io/check-runtime.ts";
 
 /** Checks the runtime, and the arguments that all functions that create a node have. */
 export function checkNodeArguments(

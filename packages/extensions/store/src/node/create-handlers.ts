@@ -1,13 +1,13 @@
 import { defaultMaxEntryBytes } from "@octopii/common";
-import { maxReadRows } from "../data/tables/row-range.js";
-import type { StoreDefinition } from "../definition/definition.js";
-import { getPolicy } from "../definition/job-settings.js";
-import { type GuardDependencies, Handlers } from "../execution/executor/handlers.js";
-import { getRecoveryRevision } from "../features/feed/recovery.js";
-import type { JobHost } from "../features/jobs/job-rows.js";
-import { Enqueuer, JobCommands, JobQueries } from "../features/jobs/job-table.js";
-import { cancelTimer, scheduleTimer } from "../features/timers/queue.js";
-import { readSettings } from "../schema/manifest.js";
+import { maxReadRows } from "../data/tables/row-range.ts";
+import type { StoreDefinition } from "../definition/definition.ts";
+import { getPolicy } from "../definition/job-settings.ts";
+import { type GuardDependencies, Handlers } from "../execution/executor/handlers.ts";
+import { getRecoveryRevision } from "../features/feed/recovery.ts";
+import type { JobHost } from "../features/jobs/job-rows.ts";
+import { Enqueuer, JobCommands, JobQueries } from "../features/jobs/job-table.ts";
+import { cancelTimer, scheduleTimer } from "../features/timers/queue.ts";
+import { readSettings } from "../schema/manifest.ts";
 
 /** How much one call of a worker may write, which keeps its transaction short. */
 const maxJobCallBytes = 128 * 1024;

@@ -1,18 +1,18 @@
 import type { Consistency } from "@octopii/core";
-import { copyPlain, notPlain } from "../data/encoding/copy-plain.js";
-import type { Head } from "../data/machine/store-machine.js";
-import { isStoreError, mustWait } from "../definition/errors.js";
+import { copyPlain, notPlain } from "../data/encoding/copy-plain.ts";
+import type { Head } from "../data/machine/store-machine.ts";
+import { isStoreError, mustWait } from "../definition/errors.ts";
 import {
   getSize,
   largeResponseBytes,
   packResult,
   type StatePosition,
   unpack,
-} from "../execution/requests/batch.js";
-import { copyError } from "../execution/requests/wire-error.js";
-import { type DirectReader, notRun } from "../remote/client/caller.js";
-import type { RunQuery } from "../remote/rpc/gateway.js";
-import type { StoreParts } from "../schema/store-parts.js";
+} from "../execution/requests/batch.ts";
+import { copyError } from "../execution/requests/wire-error.ts";
+import { type DirectReader, notRun } from "../remote/client/caller.ts";
+import type { RunQuery } from "../remote/rpc/gateway.ts";
+import type { StoreParts } from "../schema/store-parts.ts";
 
 /**
  * Limits on the queries that run directly in one turn of the event loop. Their promises resolve

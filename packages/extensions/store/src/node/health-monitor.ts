@@ -1,12 +1,12 @@
 import type { Alarm } from "@octopii/core";
-import type { JobTypeStatus } from "../definition/jobs.js";
-import type { ReadTransaction } from "../execution/executor/transaction.js";
-import { JobReader } from "../features/jobs/job-rows.js";
-import { readStatus } from "../features/jobs/job-table.js";
-import { listUnready } from "../schema/build-indexes.js";
-import { readManifests } from "../schema/manifest.js";
-import { formatRelease } from "../schema/release.js";
-import type { StoreParts } from "../schema/store-parts.js";
+import type { JobTypeStatus } from "../definition/jobs.ts";
+import type { ReadTransaction } from "../execution/executor/transaction.ts";
+import { JobReader } from "../features/jobs/job-rows.ts";
+import { readStatus } from "../features/jobs/job-table.ts";
+import { listUnready } from "../schema/build-indexes.ts";
+import { readManifests } from "../schema/manifest.ts";
+import { formatRelease } from "../schema/release.ts";
+import type { StoreParts } from "../schema/store-parts.ts";
 
 /** A problem must last at least this long to raise its alarm, and be gone as long to clear it. */
 const settleMs = 10_000;

@@ -1,11 +1,11 @@
 import { sleep } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
-import { isExpiryBacklog } from "../definition/errors.js";
-import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.js";
-import { createNotLeaderError } from "../execution/executor/executor.js";
-import type { Transaction } from "../execution/executor/transaction.js";
-import type { SchemaMigrator } from "../schema/schema-migrator.js";
-import type { Feature, StoreParts } from "../schema/store-parts.js";
+import { isExpiryBacklog } from "../definition/errors.ts";
+import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.ts";
+import { createNotLeaderError } from "../execution/executor/executor.ts";
+import type { Transaction } from "../execution/executor/transaction.ts";
+import type { SchemaMigrator } from "../schema/schema-migrator.ts";
+import type { Feature, StoreParts } from "../schema/store-parts.ts";
 
 const retryDelayMs = 100;
 /** How long a command waits for this new leader. A migration takes longer, so callers retry. */

@@ -1,10 +1,10 @@
 import { onAbort, settlesWithin } from "@octopii/common";
 import { CoreError, isCoreError } from "@octopii/core";
-import { type Engine, noRows } from "../data/engine/engine.js";
-import type { JobService } from "../features/jobs/job-client.js";
-import type { Caller } from "../remote/client/caller.js";
-import type { StoreParts } from "../schema/store-parts.js";
-import type { Leadership } from "./leadership.js";
+import { type Engine, noRows } from "../data/engine/engine.ts";
+import type { JobService } from "../features/jobs/job-client.ts";
+import type { Caller } from "../remote/client/caller.ts";
+import type { StoreParts } from "../schema/store-parts.ts";
+import type { Leadership } from "./leadership.ts";
 
 /** Equals the default of core's option `closeTimeoutMs`. */
 export const defaultCloseTimeoutMs = 8_000;

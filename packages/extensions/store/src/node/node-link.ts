@@ -1,6 +1,6 @@
-import type { EngineReader } from "../data/engine/engine.js";
-import type { Link } from "../remote/client/link.js";
-import type { Monitor } from "../remote/rpc/monitor.js";
+import type { EngineReader } from "../data/engine/engine.ts";
+import type { Link } from "../remote/client/link.ts";
+import type { Monitor } from "../remote/rpc/monitor.ts";
 
 /**
  * Makes single attempts on a node in this process. The node's public methods retry only until it

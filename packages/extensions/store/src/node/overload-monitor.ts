@@ -1,5 +1,5 @@
-import type { HandlerTotals } from "../definition/operations.js";
-import type { StoreParts } from "../schema/store-parts.js";
+import type { HandlerTotals } from "../definition/operations.ts";
+import type { StoreParts } from "../schema/store-parts.ts";
 
 /**
  * A batch is late if it has waited this long, and other calls ran in this many event-loop turns

@@ -1,10 +1,10 @@
-import type { Transaction } from "../execution/executor/transaction.js";
-import type { Admission, Waiter } from "../execution/requests/admission.js";
-import { type Batch, type BatchResponse, getFlow } from "../execution/requests/batch.js";
-import type { ObservableResponse } from "../execution/requests/join-duplicates.js";
-import type { BatchSlice } from "../execution/requests/run-batch.js";
-import { encodeError } from "../execution/requests/wire-error.js";
-import type { StoreParts } from "../schema/store-parts.js";
+import type { Transaction } from "../execution/executor/transaction.ts";
+import type { Admission, Waiter } from "../execution/requests/admission.ts";
+import { type Batch, type BatchResponse, getFlow } from "../execution/requests/batch.ts";
+import type { ObservableResponse } from "../execution/requests/join-duplicates.ts";
+import type { BatchSlice } from "../execution/requests/run-batch.ts";
+import { encodeError } from "../execution/requests/wire-error.ts";
+import type { StoreParts } from "../schema/store-parts.ts";
 
 /** Calls `runBatch`. */
 export type RunSlice = (tx: Transaction, isResumed: boolean) => BatchSlice;

@@ -7,9 +7,9 @@ import {
   verifyBackup,
 } from "@octopii/core";
 import { beginRestore, type StorageDependencies } from "@octopii/core/internal";
-import type { StoreDefinition } from "../definition/definition.js";
-import { completeOptions } from "./io/environment.js";
-import type { StartOptions } from "./start-node.js";
+import type { StoreDefinition } from "../definition/definition.ts";
+import { completeOptions } from "./io/environment.ts";
+import type { StartOptions } from "./start-node.ts";
 
 /**
  * Fills the empty data directory of one initial member of a new cluster from a backup, as

@@ -1,36 +1,36 @@
 import { boundsMs } from "@octopii/common";
 import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
-import { isOverloadRefusal, StoreError } from "../definition/errors.js";
-import type { HandlerStats, HandlerTotals } from "../definition/operations.js";
-import { createNotLeaderError } from "../execution/executor/executor.js";
-import { maxGuardedMs } from "../execution/executor/watchdog.js";
-import { Admission } from "../execution/requests/admission.js";
-import { type Batch, type BatchResponse, isPoll } from "../execution/requests/batch.js";
-import { getResponse, joinDuplicates } from "../execution/requests/join-duplicates.js";
+import { isOverloadRefusal, StoreError } from "../definition/errors.ts";
+import type { HandlerStats, HandlerTotals } from "../definition/operations.ts";
+import { createNotLeaderError } from "../execution/executor/executor.ts";
+import { maxGuardedMs } from "../execution/executor/watchdog.ts";
+import { Admission } from "../execution/requests/admission.ts";
+import { type Batch, type BatchResponse, isPoll } from "../execution/requests/batch.ts";
+import { getResponse, joinDuplicates } from "../execution/requests/join-duplicates.ts";
 import {
   findResponse,
   type RunCommand,
   refuseCommand,
   runBatch,
   type Sharing,
-} from "../execution/requests/run-batch.js";
-import type { FeedFeature } from "../features/feed/feed-feature.js";
-import { isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.js";
-import type { LongPolls } from "../features/jobs/long-polls.js";
-import type { Link } from "../remote/client/link.js";
-import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
-import { type BatchRequest, handlerStatsMethod } from "../remote/rpc/protocol.js";
-import { forwardLiveQueries, serveFeed } from "../remote/rpc/serve-feed.js";
-import { hasIndexes } from "../schema/derive-schema.js";
-import type { CallerRelease } from "../schema/release.js";
-import type { SchemaMigrator } from "../schema/schema-migrator.js";
-import type { StoreParts } from "../schema/store-parts.js";
-import { type BatchClaims, retryFlow } from "./batch-claims.js";
-import { DirectQueries } from "./direct-queries.js";
-import type { Leadership } from "./leadership.js";
-import { OverloadMonitor } from "./overload-monitor.js";
-import { QueuedBatch, type RunSlice } from "./queued-batch.js";
-import type { StoreMetrics } from "./store-metrics.js";
+} from "../execution/requests/run-batch.ts";
+import type { FeedFeature } from "../features/feed/feed-feature.ts";
+import { isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.ts";
+import type { LongPolls } from "../features/jobs/long-polls.ts";
+import type { Link } from "../remote/client/link.ts";
+import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.ts";
+import { type BatchRequest, handlerStatsMethod } from "../remote/rpc/protocol.ts";
+import { forwardLiveQueries, serveFeed } from "../remote/rpc/serve-feed.ts";
+import { hasIndexes } from "../schema/derive-schema.ts";
+import type { CallerRelease } from "../schema/release.ts";
+import type { SchemaMigrator } from "../schema/schema-migrator.ts";
+import type { StoreParts } from "../schema/store-parts.ts";
+import { type BatchClaims, retryFlow } from "./batch-claims.ts";
+import { DirectQueries } from "./direct-queries.ts";
+import type { Leadership } from "./leadership.ts";
+import { OverloadMonitor } from "./overload-monitor.ts";
+import { QueuedBatch, type RunSlice } from "./queued-batch.ts";
+import type { StoreMetrics } from "./store-metrics.ts";
 
 /** The components that a node builds on its {@link StoreParts}. */
 interface Services {

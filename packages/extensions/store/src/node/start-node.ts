@@ -13,10 +13,10 @@ import { isCoreError } from "@octopii/core";
 import type { EmbeddedNode } from "@octopii/core/internal";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { createDefaultLogger } from "@octopii/system";
-import type { StoreDefinition } from "../definition/definition.js";
-import { checkNodeArguments } from "./check-arguments.js";
-import { createStoreNode } from "./create-store-node.js";
-import { extendJobTimeouts, ignoreInGit, isDevelopment, stopOnDeletion } from "./io/development.js";
+import type { StoreDefinition } from "../definition/definition.ts";
+import { checkNodeArguments } from "./check-arguments.ts";
+import { createStoreNode } from "./create-store-node.ts";
+import { extendJobTimeouts, ignoreInGit, isDevelopment, stopOnDeletion } from "./io/development.ts";
 import {
   completeOptions,
   developmentRoot,
@@ -25,10 +25,10 @@ import {
   isSingleNode,
   reportDirectory,
   withDevelopmentRelease,
-} from "./io/environment.js";
-import { findUserConflict, markIfProduction } from "./io/production-mark.js";
-import { issueRunCredentials, type RunCredentials, serveDirectory } from "./io/serve-directory.js";
-import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
+} from "./io/environment.ts";
+import { findUserConflict, markIfProduction } from "./io/production-mark.ts";
+import { issueRunCredentials, type RunCredentials, serveDirectory } from "./io/serve-directory.ts";
+import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.ts";
 
 /** Options of {@link startNode}. */
 export interface StartOptions extends Partial<StoreNodeOptions> {

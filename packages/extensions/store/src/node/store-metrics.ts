@@ -1,12 +1,12 @@
 import { sampleHandler } from "@octopii/common";
 import type { Instrumentation, MetricSample } from "@octopii/core";
 import type { Histogram, Metrics } from "@octopii/interfaces";
-import type { JobTypeStatus } from "../definition/jobs.js";
-import type { BatchResponse } from "../execution/requests/batch.js";
-import { readStatus } from "../features/jobs/job-table.js";
-import { listUnready } from "../schema/build-indexes.js";
-import type { StoreParts } from "../schema/store-parts.js";
-import type { Leadership } from "./leadership.js";
+import type { JobTypeStatus } from "../definition/jobs.ts";
+import type { BatchResponse } from "../execution/requests/batch.ts";
+import { readStatus } from "../features/jobs/job-table.ts";
+import { listUnready } from "../schema/build-indexes.ts";
+import type { StoreParts } from "../schema/store-parts.ts";
+import type { Leadership } from "./leadership.ts";
 
 /** Adds the store's metrics to those of its `core` node. */
 export class StoreMetrics {

@@ -2,12 +2,12 @@ import type { ContinuousBackupOptions } from "@octopii/backup";
 import type { Instrumentation, Node, NodeDependencies, NodeOptions } from "@octopii/core";
 import type { EmbeddedStateMachine } from "@octopii/core/internal";
 import type { Metrics } from "@octopii/interfaces";
-import type { Engine } from "../data/engine/engine.js";
-import type { ModuleDefinition } from "../definition/definition.js";
-import type { WorkerOptions } from "../definition/jobs.js";
-import type { Store } from "../definition/store.js";
-import type { TimerRetryOptions } from "../definition/timers.js";
-import type { Tracing } from "../definition/tracing.js";
+import type { Engine } from "../data/engine/engine.ts";
+import type { ModuleDefinition } from "../definition/definition.ts";
+import type { WorkerOptions } from "../definition/jobs.ts";
+import type { Store } from "../definition/store.ts";
+import type { TimerRetryOptions } from "../definition/timers.ts";
+import type { Tracing } from "../definition/tracing.ts";
 
 /** The options of `core`'s node, and the engine. */
 export interface StoreNodeOptions extends NodeOptions {

@@ -16,9 +16,9 @@ import {
   SpanStatusCode,
   trace,
 } from "@opentelemetry/api";
-import { aTraceContext } from "../definition/rules.js";
-import { isRejection } from "../definition/store.js";
-import type { Tracing } from "../definition/tracing.js";
+import { aTraceContext } from "../definition/rules.ts";
+import { isRejection } from "../definition/store.ts";
+import type { Tracing } from "../definition/tracing.ts";
 
 const kinds = { call: SpanKind.CLIENT, command: SpanKind.SERVER, job: SpanKind.CONSUMER };
 

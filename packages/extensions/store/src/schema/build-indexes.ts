@@ -1,8 +1,8 @@
-import { getPrefixRange } from "../data/encoding/keys.js";
-import { encodeValue, readValue } from "../data/encoding/values.js";
-import type { Catalog, StoredIndex } from "../data/machine/catalog.js";
-import { mayLackDefaults } from "../data/tables/defaults.js";
-import { getRowExpiry } from "../data/tables/expiries.js";
+import { getPrefixRange } from "../data/encoding/keys.ts";
+import { encodeValue, readValue } from "../data/encoding/values.ts";
+import type { Catalog, StoredIndex } from "../data/machine/catalog.ts";
+import { mayLackDefaults } from "../data/tables/defaults.ts";
+import { getRowExpiry } from "../data/tables/expiries.ts";
 import {
   type BuildProgress,
   findProblem,
@@ -12,19 +12,19 @@ import {
   readProblems,
   toIndexEntries,
   toPointer,
-} from "../data/tables/index-entries.js";
-import { type RowAccess, updateCatalog } from "../data/tables/row-access.js";
-import { addEntries, writeRow } from "../data/tables/write-row.js";
-import type { Tables } from "../definition/context.js";
-import { isStoreError } from "../definition/errors.js";
-import type { Transaction } from "../execution/executor/transaction.js";
+} from "../data/tables/index-entries.ts";
+import { type RowAccess, updateCatalog } from "../data/tables/row-access.ts";
+import { addEntries, writeRow } from "../data/tables/write-row.ts";
+import type { Tables } from "../definition/context.ts";
+import { isStoreError } from "../definition/errors.ts";
+import type { Transaction } from "../execution/executor/transaction.ts";
 import {
   maxStepReadBytes,
   maxStepRows,
   readStepRows,
   type StepBudget,
   tryFillRow,
-} from "./backfill-rows.js";
+} from "./backfill-rows.ts";
 
 /** Lists the indexes that are not ready. */
 export const listUnready = ({ tables }: Catalog): [table: string, index: StoredIndex][] =>

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
 import type { NodeId } from "@octopii/interfaces";
-import { getPrefixRange } from "../data/encoding/keys.js";
-import { type Catalog, findIndex, isSameIndex, type StoredTable } from "../data/machine/catalog.js";
-import { hashRowSchema, isOpaque } from "../data/tables/hash-schema.js";
-import { addTable, type RowAccess } from "../data/tables/row-access.js";
-import type { Tables } from "../definition/context.js";
-import type { IndexDefinition } from "../definition/define-table.js";
-import type { StoreDefinition } from "../definition/definition.js";
-import type { Manifests } from "./manifest.js";
+import { getPrefixRange } from "../data/encoding/keys.ts";
+import { type Catalog, findIndex, isSameIndex, type StoredTable } from "../data/machine/catalog.ts";
+import { hashRowSchema, isOpaque } from "../data/tables/hash-schema.ts";
+import { addTable, type RowAccess } from "../data/tables/row-access.ts";
+import type { Tables } from "../definition/context.ts";
+import type { IndexDefinition } from "../definition/define-table.ts";
+import type { StoreDefinition } from "../definition/definition.ts";
+import type { Manifests } from "./manifest.ts";
 
 /** An index that some member declares. */
 export interface DerivedIndex extends IndexDefinition {

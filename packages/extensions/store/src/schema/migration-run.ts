@@ -1,14 +1,14 @@
 import { hash } from "node:crypto";
 import { formatValue, getErrorMessage, isWatchdogTimeout } from "@octopii/common";
-import { decodeValue, encodeValue } from "../data/encoding/values.js";
-import { updateCatalog } from "../data/tables/row-access.js";
-import type { Migration } from "../definition/definition.js";
-import { StoreError } from "../definition/errors.js";
-import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.js";
-import type { Transaction } from "../execution/executor/transaction.js";
-import { deriveSchema, removeUndeclared } from "./derive-schema.js";
-import { readManifests } from "./manifest.js";
-import type { StoreParts } from "./store-parts.js";
+import { decodeValue, encodeValue } from "../data/encoding/values.ts";
+import { updateCatalog } from "../data/tables/row-access.ts";
+import type { Migration } from "../definition/definition.ts";
+import { StoreError } from "../definition/errors.ts";
+import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.ts";
+import type { Transaction } from "../execution/executor/transaction.ts";
+import { deriveSchema, removeUndeclared } from "./derive-schema.ts";
+import { readManifests } from "./manifest.ts";
+import type { StoreParts } from "./store-parts.ts";
 
 /**
  * A migration fails as stuck after this many steps in a row access exactly the same rows. A few

@@ -1,10 +1,10 @@
 import { isNewer, type Release } from "@octopii/common";
-import type { EngineReader } from "../data/engine/engine.js";
-import { createRevisionError, createUnavailableError, StoreError } from "../definition/errors.js";
-import { toRowSource } from "../execution/executor/overlay.js";
-import type { Manifest } from "./manifest.js";
-import type { CallerRelease } from "./release.js";
-import { getNeededVersion, isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
+import type { EngineReader } from "../data/engine/engine.ts";
+import { createRevisionError, createUnavailableError, StoreError } from "../definition/errors.ts";
+import { toRowSource } from "../execution/executor/overlay.ts";
+import type { Manifest } from "./manifest.ts";
+import type { CallerRelease } from "./release.ts";
+import { getNeededVersion, isMatching, readSchema, type StoredSchema } from "./stored-schema.ts";
 
 /**
  * Compares a caller's release with this node's code and the stored schema, to decide whether the

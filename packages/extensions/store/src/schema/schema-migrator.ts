@@ -9,17 +9,17 @@ import type {
 } from "@octopii/core/internal";
 import type { NodeId } from "@octopii/interfaces";
 import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
-import { getMaxWriteBytes } from "../data/machine/entry.js";
-import { sweepRows } from "../data/tables/write-row.js";
-import { createUnavailableError, isExpiryBacklog, StoreError } from "../definition/errors.js";
-import { createNotLeaderError } from "../execution/executor/executor.js";
-import { Overlay } from "../execution/executor/overlay.js";
-import { Transaction } from "../execution/executor/transaction.js";
-import type { Manifest } from "./manifest.js";
-import type { ManifestRecorder } from "./manifest-recorder.js";
-import { createMigrationError, MigrationRun } from "./migration-run.js";
-import type { StoreParts } from "./store-parts.js";
-import { isMatching, readSchema, type StoredSchema, setSchema } from "./stored-schema.js";
+import { getMaxWriteBytes } from "../data/machine/entry.ts";
+import { sweepRows } from "../data/tables/write-row.ts";
+import { createUnavailableError, isExpiryBacklog, StoreError } from "../definition/errors.ts";
+import { createNotLeaderError } from "../execution/executor/executor.ts";
+import { Overlay } from "../execution/executor/overlay.ts";
+import { Transaction } from "../execution/executor/transaction.ts";
+import type { Manifest } from "./manifest.ts";
+import type { ManifestRecorder } from "./manifest-recorder.ts";
+import { createMigrationError, MigrationRun } from "./migration-run.ts";
+import type { StoreParts } from "./store-parts.ts";
+import { isMatching, readSchema, type StoredSchema, setSchema } from "./stored-schema.ts";
 
 export interface CodeReport extends VoterCode {
   /** Whether it leads, and can neither serve nor migrate without an operator's help. */

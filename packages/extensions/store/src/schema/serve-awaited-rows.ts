@@ -1,9 +1,9 @@
 import { defineService, unary } from "@octopii/rpc";
-import { getTableName } from "../data/encoding/keys.js";
-import { getBackfill, maxAwaitedRows } from "../data/tables/defaults.js";
-import type { Transaction } from "../execution/executor/transaction.js";
-import { tryFillRow } from "./backfill-rows.js";
-import type { StoreParts } from "./store-parts.js";
+import { getTableName } from "../data/encoding/keys.ts";
+import { getBackfill, maxAwaitedRows } from "../data/tables/defaults.ts";
+import type { Transaction } from "../execution/executor/transaction.ts";
+import { tryFillRow } from "./backfill-rows.ts";
+import type { StoreParts } from "./store-parts.ts";
 
 const backfillService = defineService("octopii-store-backfill.v1", {
   fill: unary<string[], null>(),

@@ -1,14 +1,14 @@
 import type { EmbeddedNode } from "@octopii/core/internal";
 import type { Clock, Logger, Random, Scheduler } from "@octopii/interfaces";
 import type { RpcRouter } from "@octopii/rpc";
-import type { StoreMachine } from "../data/machine/store-machine.js";
-import type { StoreDefinition } from "../definition/definition.js";
-import type { Executor } from "../execution/executor/executor.js";
-import type { BuiltIns, Handlers } from "../execution/executor/handlers.js";
-import type { Reads } from "../execution/executor/reads.js";
-import type { StoreClock } from "../execution/executor/store-clock.js";
-import type { Transaction } from "../execution/executor/transaction.js";
-import type { ReleaseGate } from "./release-gate.js";
+import type { StoreMachine } from "../data/machine/store-machine.ts";
+import type { StoreDefinition } from "../definition/definition.ts";
+import type { Executor } from "../execution/executor/executor.ts";
+import type { BuiltIns, Handlers } from "../execution/executor/handlers.ts";
+import type { Reads } from "../execution/executor/reads.ts";
+import type { StoreClock } from "../execution/executor/store-clock.ts";
+import type { Transaction } from "../execution/executor/transaction.ts";
+import type { ReleaseGate } from "./release-gate.ts";
 
 /** The components of one node that the schema, the features and the node's services build on. */
 export interface StoreParts {

@@ -1,9 +1,9 @@
 import type { Release } from "@octopii/common";
 import type { StoredVersion } from "@octopii/core/internal";
-import { encodeKey } from "../data/encoding/keys.js";
-import { readValue } from "../data/encoding/values.js";
-import type { EngineReader } from "../data/engine/engine.js";
-import type { Transaction } from "../execution/executor/transaction.js";
+import { encodeKey } from "../data/encoding/keys.ts";
+import { readValue } from "../data/encoding/values.ts";
+import type { EngineReader } from "../data/engine/engine.ts";
+import type { Transaction } from "../execution/executor/transaction.ts";
 
 /** The replicated schema state. A new store has none until its first leader writes it. */
 export interface StoredSchema extends StoredVersion {

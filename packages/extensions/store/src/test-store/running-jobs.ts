@@ -1,8 +1,8 @@
 import { onAbort, settlesWithin } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
-import type { JobDefinition } from "../definition/jobs.js";
-import type { JobContext } from "../definition/store.js";
-import { realScheduler } from "./io/real-scheduler.js";
+import type { JobDefinition } from "../definition/jobs.ts";
+import type { JobContext } from "../definition/store.ts";
+import { realScheduler } from "./io/real-scheduler.ts";
 
 type JobHandler = (input: never, context: JobContext) => unknown;
 

@@ -1,8 +1,8 @@
 import { checkArgument, integer } from "@octopii/common";
-import { StoreError } from "../definition/errors.js";
-import type { RunningJobs } from "./running-jobs.js";
-import type { TestTime } from "./test-time.js";
-import { TestingError } from "./testing-package.js";
+import { StoreError } from "../definition/errors.ts";
+import type { RunningJobs } from "./running-jobs.ts";
+import type { TestTime } from "./test-time.ts";
+import { TestingError } from "./testing-package.ts";
 
 /**
  * Implements `TestStore.advance`. An idle node has several timers a second, so the time jumps from

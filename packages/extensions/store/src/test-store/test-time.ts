@@ -1,6 +1,6 @@
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
-import { realScheduler } from "./io/real-scheduler.js";
-import { TestingError } from "./testing-package.js";
+import { realScheduler } from "./io/real-scheduler.ts";
+import { TestingError } from "./testing-package.ts";
 
 /** More turns than this at one instant are treated as an infinite loop. */
 const maxTurns = 1_000_000;

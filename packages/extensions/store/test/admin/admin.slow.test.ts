@@ -3,8 +3,8 @@ import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cl
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { connectAdmin, type DataReader, openBackup, type RowSelection } from "../../src/admin.js";
-import { defineStore, missing, table } from "../../src/index.js";
+import { connectAdmin, type DataReader, openBackup, type RowSelection } from "../../src/admin.ts";
+import { defineStore, missing, table } from "../../src/index.ts";
 
 const user = z.object({ email: z.string(), age: z.number(), note: z.string().optional() });
 const people = defineStore({

@@ -1,14 +1,14 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it, vi } from "vitest";
 import { z } from "zod";
-import { checkSchema, type SchemaCheck, type SchemaCheckOptions } from "../../src/admin.js";
+import { checkSchema, type SchemaCheck, type SchemaCheckOptions } from "../../src/admin.ts";
 import {
   type CommandContext,
   defineModule,
   defineStore,
   type StoreDefinition,
   table,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 const hourMs = 3_600_000;
 const user = z.object({ email: z.string(), team: z.string(), tags: z.array(z.string()) });

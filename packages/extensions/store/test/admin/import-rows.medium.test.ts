@@ -2,8 +2,8 @@ import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cl
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { connectAdmin, type ImportBatch, type ImportRow } from "../../src/admin.js";
-import { defineStore, type Key, table } from "../../src/index.js";
+import { connectAdmin, type ImportBatch, type ImportRow } from "../../src/admin.ts";
+import { defineStore, type Key, table } from "../../src/index.ts";
 
 const shop = defineStore({
   name: "shop",

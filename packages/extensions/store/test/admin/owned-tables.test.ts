@@ -1,10 +1,10 @@
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { connectAdmin, openBackup } from "../../src/admin.js";
-import { defineModule, defineStore, table } from "../../src/index.js";
-import { getOperatorTables } from "../../src/node/admin/operator-tables.js";
-import { createManifest } from "../../src/schema/manifest.js";
+import { connectAdmin, openBackup } from "../../src/admin.ts";
+import { defineModule, defineStore, table } from "../../src/index.ts";
+import { getOperatorTables } from "../../src/node/admin/operator-tables.ts";
+import { createManifest } from "../../src/schema/manifest.ts";
 
 const ledger = defineModule({
   tables: { balances: table<number>() },

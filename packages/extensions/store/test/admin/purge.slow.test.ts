@@ -8,10 +8,10 @@ import {
   type TestCluster,
 } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { connectAdmin, createStoreMachine } from "../../src/admin.js";
-import { memoryEngine } from "../../src/data/engine/memory-engine.js";
-import { defineStore } from "../../src/index.js";
-import { board } from "../feed/board.js";
+import { connectAdmin, createStoreMachine } from "../../src/admin.ts";
+import { memoryEngine } from "../../src/data/engine/memory-engine.ts";
+import { defineStore } from "../../src/index.ts";
+import { board } from "../feed/board.ts";
 
 const secret = "deleted-password";
 const addresses = members.map(({ address }) => address);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { TimerRetryOptions } from "../../src/definition/timers.js";
-import { defineStore, table } from "../../src/index.js";
-import { type Host, startSupervised } from "./supervised.js";
+import type { TimerRetryOptions } from "../../src/definition/timers.ts";
+import { defineStore, table } from "../../src/index.ts";
+import { type Host, startSupervised } from "./supervised.ts";
 
 type Death = "exit" | "abort";
 

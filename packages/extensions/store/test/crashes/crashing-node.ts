@@ -1,5 +1,5 @@
 // A node in its own process, whose commands end or block it.
-import { defineStore, startNode, table } from "../../src/index.js";
+import { defineStore, startNode, table } from "../../src/index.ts";
 
 const later = (work: () => void): void => void Promise.resolve().then(work);
 

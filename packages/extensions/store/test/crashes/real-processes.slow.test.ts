@@ -1,8 +1,8 @@
 import type { ChildProcess } from "node:child_process";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished } from "vitest";
-import { connect } from "../../src/index.js";
-import type { Crashing } from "./crashing-node.js";
+import { connect } from "../../src/index.ts";
+import type { Crashing } from "./crashing-node.ts";
 
 it("loses one of three processes to a command that exits, loops or writes later", async () => {
   const { members, addresses, fork, issueClient } = await createRealCluster({

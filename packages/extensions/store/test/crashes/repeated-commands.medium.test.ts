@@ -5,10 +5,10 @@ import { makeBlockable } from "@octopii/test-helpers/make-blockable";
 import { members } from "@octopii/test-helpers/simulated-cluster";
 import { createCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { type BatchResponse, isFailure } from "../../src/execution/requests/batch.js";
-import { decodeError } from "../../src/execution/requests/wire-error.js";
-import { defineStore, table } from "../../src/index.js";
-import { commandMethod, queryMethod } from "../../src/remote/rpc/protocol.js";
+import { type BatchResponse, isFailure } from "../../src/execution/requests/batch.ts";
+import { decodeError } from "../../src/execution/requests/wire-error.ts";
+import { defineStore, table } from "../../src/index.ts";
+import { commandMethod, queryMethod } from "../../src/remote/rpc/protocol.ts";
 
 const { request, response } = commandMethod;
 const service = defineService("octopii-store.v1", {

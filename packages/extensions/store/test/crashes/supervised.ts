@@ -1,8 +1,8 @@
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { createCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import type { SimulatedProcess } from "@octopii/testing";
-import type { TimerRetryOptions } from "../../src/definition/timers.js";
-import { connect, defineStore, type StoreDefinition } from "../../src/index.js";
+import type { TimerRetryOptions } from "../../src/definition/timers.ts";
+import { connect, defineStore, type StoreDefinition } from "../../src/index.ts";
 
 /** The ways in which application code can harm the process that it runs in. */
 export interface Host {

@@ -1,4 +1,4 @@
-import { defineStore, table } from "../../src/index.js";
+import { defineStore, table } from "../../src/index.ts";
 
 export const board = defineStore({
   name: "board",

@@ -1,13 +1,13 @@
 import { systemRandom } from "@octopii/system";
-import { encodeValue } from "../../src/data/encoding/values.js";
-import { LiveQueryRunner } from "../../src/features/feed/live-queries.js";
-import { defineStore } from "../../src/index.js";
-import { createHandlers } from "../../src/node/create-handlers.js";
-import { createManifest } from "../../src/schema/manifest.js";
-import { ReleaseGate } from "../../src/schema/release-gate.js";
-import type { StoreParts } from "../../src/schema/store-parts.js";
-import { createManualLog } from "../support/manual-log.js";
-import { byCity } from "../tables/directory.js";
+import { encodeValue } from "../../src/data/encoding/values.ts";
+import { LiveQueryRunner } from "../../src/features/feed/live-queries.ts";
+import { defineStore } from "../../src/index.ts";
+import { createHandlers } from "../../src/node/create-handlers.ts";
+import { createManifest } from "../../src/schema/manifest.ts";
+import { ReleaseGate } from "../../src/schema/release-gate.ts";
+import type { StoreParts } from "../../src/schema/store-parts.ts";
+import { createManualLog } from "../support/manual-log.ts";
+import { byCity } from "../tables/directory.ts";
 
 /** Creates a runner whose turns and timers a test takes from `rests`, or else from `ticks`. */
 export function createRunner(maxTotalBytes = Infinity) {

@@ -2,11 +2,11 @@ import { getErrorCode, type LiveQueryHandle, liveQueryHandleKey } from "@octopii
 import { asClient, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { encodeKey } from "../../src/data/encoding/keys.js";
-import { decodeValue, encodeValue } from "../../src/data/encoding/values.js";
-import { encodeEntry } from "../../src/data/machine/entry.js";
-import { connect, defineStore, table } from "../../src/index.js";
-import { createRunner } from "./create-runner.js";
+import { encodeKey } from "../../src/data/encoding/keys.ts";
+import { decodeValue, encodeValue } from "../../src/data/encoding/values.ts";
+import { encodeEntry } from "../../src/data/machine/entry.ts";
+import { connect, defineStore, table } from "../../src/index.ts";
+import { createRunner } from "./create-runner.ts";
 
 type Query = [name: string, input?: unknown];
 

@@ -1,21 +1,21 @@
 import { asClient } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it, vi } from "vitest";
-import { encodeKey } from "../../src/data/encoding/keys.js";
-import { decodeValue, encodeValue } from "../../src/data/encoding/values.js";
-import { encodeEntry } from "../../src/data/machine/entry.js";
-import { RangeIndex } from "../../src/features/feed/range-index.js";
-import type { LiveSubscription } from "../../src/features/feed/shared-query.js";
-import { defineStore, table } from "../../src/index.js";
-import { startCounter } from "../remote/support.js";
+import { encodeKey } from "../../src/data/encoding/keys.ts";
+import { decodeValue, encodeValue } from "../../src/data/encoding/values.ts";
+import { encodeEntry } from "../../src/data/machine/entry.ts";
+import { RangeIndex } from "../../src/features/feed/range-index.ts";
+import type { LiveSubscription } from "../../src/features/feed/shared-query.ts";
+import { defineStore, table } from "../../src/index.ts";
+import { startCounter } from "../remote/support.ts";
 import {
   byCity,
   createPeople,
   defineDirectory,
   plain,
   startDirectory,
-} from "../tables/directory.js";
-import { createRunner } from "./create-runner.js";
+} from "../tables/directory.ts";
+import { createRunner } from "./create-runner.ts";
 
 /** Consumes an iterable in the background. */
 function collect<Item>(items: AsyncIterable<Item>) {

@@ -1,9 +1,9 @@
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
-import { Feed } from "../../src/features/feed/feed.js";
-import { connect, type Store } from "../../src/index.js";
-import { board, take } from "./board.js";
+import { Feed } from "../../src/features/feed/feed.ts";
+import { connect, type Store } from "../../src/index.ts";
+import { board, take } from "./board.ts";
 
 describe.each(["node", "client"])("watches on a %s", (kind) => {
   async function start(maxHistoryBytes = board.maxHistoryBytes) {

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { RangeIndex } from "../../src/features/feed/range-index.js";
+import { RangeIndex } from "../../src/features/feed/range-index.ts";
 
 const aKey = fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 3 });
 const aStep = fc

@@ -3,8 +3,8 @@ import { listForJoin, members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster, type TestCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import type { SimulatedProcess } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { createStoreNode, defineStore, type StoreNodeOptions, table } from "../../src/index.js";
-import { take } from "./board.js";
+import { createStoreNode, defineStore, type StoreNodeOptions, table } from "../../src/index.ts";
+import { take } from "./board.ts";
 
 const tables = { tokens: table<number>() };
 const issuer = defineStore({

@@ -1,7 +1,7 @@
 import { asClient } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { startCounter } from "../remote/support.js";
-import { take } from "./board.js";
+import { startCounter } from "../remote/support.ts";
+import { take } from "./board.ts";
 
 describe("a remote watch", () => {
   it.each(["crash", "isolate", "cut from its peers"])(

@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { defineStore } from "../../src/index.js";
-import { board, take } from "./board.js";
+import { defineStore } from "../../src/index.ts";
+import { board, take } from "./board.ts";
 
 /** Runs single-node clusters one after another, on one machine. */
 async function createMachine() {

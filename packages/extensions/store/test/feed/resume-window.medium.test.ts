@@ -1,9 +1,9 @@
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { connectAdmin } from "../../src/admin.js";
-import { defineStore } from "../../src/index.js";
-import { board } from "./board.js";
+import { connectAdmin } from "../../src/admin.ts";
+import { defineStore } from "../../src/index.ts";
+import { board } from "./board.ts";
 
 const addresses = members.map(({ address }) => address);
 const definition = { ...board, resumeWindowMs: 1_000, historyRetentionMs: 64_000 };

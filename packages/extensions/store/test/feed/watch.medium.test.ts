@@ -1,8 +1,8 @@
 import { getEventListeners } from "node:events";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it } from "vitest";
-import { defineStore, table } from "../../src/index.js";
-import { board, take } from "./board.js";
+import { defineStore, table } from "../../src/index.ts";
+import { board, take } from "./board.ts";
 
 const unavailable = { code: "OCTOPII_STORE_REVISION_UNAVAILABLE" };
 

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { type CommandContext, defineStore, type JobState } from "../../src/index.js";
+import { type CommandContext, defineStore, type JobState } from "../../src/index.ts";
 
 async function start(options: { maxEntryBytes?: number } = {}) {
   const started: number[] = [];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { EnqueueOptions } from "../../src/definition/jobs.js";
-import { RetryAfterError } from "../../src/index.js";
-import { startShop } from "./shop.js";
+import type { EnqueueOptions } from "../../src/definition/jobs.ts";
+import { RetryAfterError } from "../../src/index.ts";
+import { startShop } from "./shop.ts";
 
 const hourMs = 3_600_000;
 const unfinished = ["blocked", "delayed", "waiting", "active"] as const;

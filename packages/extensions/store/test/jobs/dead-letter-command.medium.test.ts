@@ -12,8 +12,8 @@ import {
   type StoreNodeOptions,
   table,
   UnrecoverableError,
-} from "../../src/index.js";
-import { hang } from "./shop.js";
+} from "../../src/index.ts";
+import { hang } from "./shop.ts";
 
 const tables = { failures: table<unknown>() };
 const refuse = () => Promise.reject(new Error("Refused"));

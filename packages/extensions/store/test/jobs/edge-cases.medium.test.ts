@@ -2,7 +2,7 @@ import { noopLogger } from "@octopii/common";
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, test, vi } from "vitest";
-import { connect, defineStore, type StoreNodeDependencies } from "../../src/index.js";
+import { connect, defineStore, type StoreNodeDependencies } from "../../src/index.ts";
 
 /** The input of `work` is its duration in milliseconds. The nodes have no workers. */
 async function start(dependencies: StoreNodeDependencies = {}, leaseMs = 5_000) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type Job, type JobSelection, UnrecoverableError } from "../../src/index.js";
-import { hang, startShop } from "./shop.js";
+import { type Job, type JobSelection, UnrecoverableError } from "../../src/index.ts";
+import { hang, startShop } from "./shop.ts";
 
 const rateLimit = { max: 2, durationMs: 1_000 };
 

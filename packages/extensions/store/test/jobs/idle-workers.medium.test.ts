@@ -1,9 +1,9 @@
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it, vi } from "vitest";
-import { LongPolls } from "../../src/features/jobs/long-polls.js";
-import { connect, defineStore } from "../../src/index.js";
-import { ReleaseGate } from "../../src/schema/release-gate.js";
-import { hang, startShop } from "./shop.js";
+import { LongPolls } from "../../src/features/jobs/long-polls.ts";
+import { connect, defineStore } from "../../src/index.ts";
+import { ReleaseGate } from "../../src/schema/release-gate.ts";
+import { hang, startShop } from "./shop.ts";
 
 async function startIdle(count: number) {
   const shop = await startShop({}, { worker: false });

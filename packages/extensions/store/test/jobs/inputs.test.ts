@@ -1,8 +1,8 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { encodeJobInput, readJobInput } from "../../src/features/jobs/job-input.js";
-import { defineStore } from "../../src/index.js";
+import { encodeJobInput, readJobInput } from "../../src/features/jobs/job-input.ts";
+import { defineStore } from "../../src/index.ts";
 
 const withSchema = (input: z.ZodType, number = 1) => ({
   jobs: { work: { input, run: () => undefined } },

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { JobAttempt } from "../../src/features/jobs/job-attempt.js";
-import { JobStarter } from "../../src/features/jobs/job-starter.js";
+import type { JobAttempt } from "../../src/features/jobs/job-attempt.ts";
+import { JobStarter } from "../../src/features/jobs/job-starter.ts";
 
 it.each([
   [400, [1, 2, 3, 4]],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { RetryAfterError, UnrecoverableError } from "../../src/index.js";
-import { toErrorCode } from "../support/error-code.js";
-import { hang, startShop } from "./shop.js";
+import { RetryAfterError, UnrecoverableError } from "../../src/index.ts";
+import { toErrorCode } from "../support/error-code.ts";
+import { hang, startShop } from "./shop.ts";
 
 describe("a job", () => {
   it("runs once after its command commits, and the idle queue then appends nothing", async () => {

@@ -1,6 +1,6 @@
 import { defaultTiming } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { hang, startShop } from "./shop.js";
+import { hang, startShop } from "./shop.ts";
 
 async function startIdle(...[settings]: Parameters<typeof startShop>) {
   const shop = await startShop(settings, { worker: false });

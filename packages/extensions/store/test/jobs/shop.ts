@@ -2,7 +2,7 @@ import { noopLogger } from "@octopii/common";
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { z } from "zod";
-import type { EnqueueOptions, JobSettings, WorkerOptions } from "../../src/definition/jobs.js";
+import type { EnqueueOptions, JobSettings, WorkerOptions } from "../../src/definition/jobs.ts";
 import {
   connect,
   defineStore,
@@ -10,7 +10,7 @@ import {
   type StoreDefinition,
   type StoreNodeOptions,
   table,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 type Context = JobContext<{ pay: (context: never, order: string) => number }>;
 type Run = (input: string, context: Context) => unknown;

@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { describeStack } from "../../src/features/jobs/shared.js";
-import { defineStore, type StoreNodeOptions } from "../../src/index.js";
+import { describeStack } from "../../src/features/jobs/shared.ts";
+import { defineStore, type StoreNodeOptions } from "../../src/index.ts";
 
 function explode(): never {
   throw new Error("Exploded\n    at quoted (other.js:1:1)");

@@ -1,9 +1,9 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import type { EnqueueOptions } from "../../src/definition/jobs.js";
-import type { TimerOptions } from "../../src/definition/timers.js";
-import { type CommandContext, defineModule, defineStore } from "../../src/index.js";
+import type { EnqueueOptions } from "../../src/definition/jobs.ts";
+import type { TimerOptions } from "../../src/definition/timers.ts";
+import { type CommandContext, defineModule, defineStore } from "../../src/index.ts";
 
 const aLength = z.string().transform((text) => text.length);
 

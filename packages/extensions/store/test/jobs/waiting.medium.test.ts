@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { RetryAfterError, UnrecoverableError } from "../../src/index.js";
-import { startShop } from "./shop.js";
+import { RetryAfterError, UnrecoverableError } from "../../src/index.ts";
+import { startShop } from "./shop.ts";
 
 const retryAfter = (ms: number) => Promise.reject(new RetryAfterError(ms));
 

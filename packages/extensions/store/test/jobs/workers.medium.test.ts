@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { hang, startShop } from "./shop.js";
+import { hang, startShop } from "./shop.ts";
 
 const startWithoutWorkers = () => startShop({}, { worker: false });
 

@@ -1,4 +1,4 @@
-import { defineStore, openStore, table } from "../../src/index.js";
+import { defineStore, openStore, table } from "../../src/index.ts";
 
 // Usage: application.ts DIRECTORY script|server
 const [directory, mode] = process.argv.slice(2) as [string, string];

@@ -5,7 +5,7 @@ import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
-import { defineStore, openStore, table } from "../../src/index.js";
+import { defineStore, openStore, table } from "../../src/index.ts";
 
 const app = defineStore({
   name: "app",

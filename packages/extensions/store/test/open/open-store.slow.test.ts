@@ -2,7 +2,7 @@ import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { defineStore, memoryEngine, openStore, startNode, table } from "../../src/index.js";
+import { defineStore, memoryEngine, openStore, startNode, table } from "../../src/index.ts";
 
 let root: string;
 let directory: string;

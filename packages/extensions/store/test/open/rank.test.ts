@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { getStanding, type Server } from "../../src/node/open/rank.js";
+import { getStanding, type Server } from "../../src/node/open/rank.ts";
 
 const server = (version: number, release: number, rest?: Partial<Server>): Server => ({
   version,

@@ -7,7 +7,7 @@ import { createNode, defineStateMachine } from "@octopii/core";
 import { startRaftServer } from "@octopii/raft-server";
 import { systemClock } from "@octopii/system";
 import { createTcpTransport } from "@octopii/transport-tcp";
-import { defineStore, openStore, startNode } from "../../src/index.js";
+import { defineStore, openStore, startNode } from "../../src/index.ts";
 
 const { KIND: kind, DIRECTORY: directory = "", ADDRESS: address = "", SPEED = "1" } = process.env;
 const report = (message: unknown) => void process.send?.(message);

@@ -3,8 +3,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { defineStore, openStore, startNode, table } from "../../src/index.js";
-import { ServerRegistry } from "../../src/node/open/io/server-registry.js";
+import { defineStore, openStore, startNode, table } from "../../src/index.ts";
+import { ServerRegistry } from "../../src/node/open/io/server-registry.ts";
 
 let root: string;
 let directory: string;

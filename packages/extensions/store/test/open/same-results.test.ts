@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { noopLogger } from "@octopii/common";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { defineStore, openStore, type Store } from "../../src/index.js";
-import { testStore } from "../../src/testing.js";
+import { defineStore, openStore, type Store } from "../../src/index.ts";
+import { testStore } from "../../src/testing.ts";
 
 class PaymentError extends Error {
   override readonly name = "PaymentError";

@@ -2,7 +2,7 @@ import { chown, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { defineStore, openStore, startNode } from "../../src/index.js";
+import { defineStore, openStore, startNode } from "../../src/index.ts";
 
 it("lets only the Unix owner of a production directory's files run its node", async ({ skip }) => {
   skip(process.geteuid?.() !== 0, "It needs root.");

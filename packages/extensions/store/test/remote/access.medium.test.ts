@@ -3,9 +3,9 @@ import type { PeerIdentity } from "@octopii/interfaces";
 import { asClient, asNode, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster, type TestCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { beforeAll, beforeEach, describe, expect, expectTypeOf, it } from "vitest";
-import { connectAdmin } from "../../src/admin.js";
-import { defineModule, defineStore, table } from "../../src/index.js";
-import { openConnection } from "../../src/remote/client/link.js";
+import { connectAdmin } from "../../src/admin.ts";
+import { defineModule, defineStore, table } from "../../src/index.ts";
+import { openConnection } from "../../src/remote/client/link.ts";
 
 const other = defineModule({ commands: { foreign: { access: "internal", run: () => "foreign" } } });
 const app = defineStore({

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { withShortPath } from "@octopii/system";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { readOwnerFile } from "../../src/admin.js";
-import { connect, startNode } from "../../src/index.js";
-import { type Counter, defineCounter } from "./support.js";
+import { readOwnerFile } from "../../src/admin.ts";
+import { connect, startNode } from "../../src/index.ts";
+import { type Counter, defineCounter } from "./support.ts";
 
 vi.mock(import("@octopii/system"), async (load) => {
   const system = await load();

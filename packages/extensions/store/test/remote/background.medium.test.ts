@@ -1,7 +1,7 @@
 import { makeBlockable } from "@octopii/test-helpers/make-blockable";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { defineStore } from "../../src/index.js";
+import { defineStore } from "../../src/index.ts";
 
 async function start() {
   const order: number[] = [];

@@ -1,11 +1,11 @@
 import { CoreError } from "@octopii/core";
 import { World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { type Batch, type BatchResponse, pack } from "../../src/execution/requests/batch.js";
-import { encodeError } from "../../src/execution/requests/wire-error.js";
-import { StoreError } from "../../src/index.js";
-import { Batcher } from "../../src/remote/client/batcher.js";
-import { fromReply, toErrorReply } from "../../src/remote/rpc/protocol.js";
+import { type Batch, type BatchResponse, pack } from "../../src/execution/requests/batch.ts";
+import { encodeError } from "../../src/execution/requests/wire-error.ts";
+import { StoreError } from "../../src/index.ts";
+import { Batcher } from "../../src/remote/client/batcher.ts";
+import { fromReply, toErrorReply } from "../../src/remote/rpc/protocol.ts";
 
 const refusal = new StoreError("OCTOPII_BUSY", "The queue is full.", {
   details: { reason: "overloaded" },

@@ -1,7 +1,7 @@
 import { asClient, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { connect, defineStore } from "../../src/index.js";
+import { connect, defineStore } from "../../src/index.ts";
 
 const mebibyte = 1024 * 1024;
 

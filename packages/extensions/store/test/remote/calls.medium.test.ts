@@ -3,10 +3,10 @@ import { defineService, unary } from "@octopii/rpc";
 import { asClient, asNode, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { connect, StoreError, StoreRejection } from "../../src/index.js";
-import { commandMethod, queryMethod } from "../../src/remote/rpc/protocol.js";
-import { toErrorCode } from "../support/error-code.js";
-import { startCounter } from "./support.js";
+import { connect, StoreError, StoreRejection } from "../../src/index.ts";
+import { commandMethod, queryMethod } from "../../src/remote/rpc/protocol.ts";
+import { toErrorCode } from "../support/error-code.ts";
+import { startCounter } from "./support.ts";
 
 beforeAll(() => prepareWalrus());
 

@@ -1,8 +1,8 @@
 import { asClient, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it, vi } from "vitest";
-import { connect, defineStore, table } from "../../src/index.js";
-import { testStore } from "../../src/testing.js";
+import { connect, defineStore, table } from "../../src/index.ts";
+import { testStore } from "../../src/testing.ts";
 
 const profile = defineStore({
   name: "profile",

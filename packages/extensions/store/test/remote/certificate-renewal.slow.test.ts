@@ -9,7 +9,7 @@ import {
 import { noopLogger } from "@octopii/common";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { connect, createStoreNode, defineStore, table } from "../../src/index.js";
+import { connect, createStoreNode, defineStore, table } from "../../src/index.ts";
 
 const cluster = "counter";
 const counter = defineStore({

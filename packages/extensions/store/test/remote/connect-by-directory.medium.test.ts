@@ -8,9 +8,9 @@ import {
 } from "@octopii/certificates";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { connectAdmin, readOwnerFile } from "../../src/admin.js";
-import { connect, defineStore, type StartOptions, startNode } from "../../src/index.js";
-import { type Counter, defineCounter } from "./support.js";
+import { connectAdmin, readOwnerFile } from "../../src/admin.ts";
+import { connect, defineStore, type StartOptions, startNode } from "../../src/index.ts";
+import { type Counter, defineCounter } from "./support.ts";
 
 let root: string;
 let directory: string;

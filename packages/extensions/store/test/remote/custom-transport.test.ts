@@ -11,8 +11,8 @@ import { createTransport } from "@octopii/core";
 import type { ClientRole } from "@octopii/interfaces";
 import { connect as connectService, defineService, serve, unary } from "@octopii/rpc";
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { PlainDuplexTransport } from "../../../../internal/transport-common/test/support/plain-duplex.js";
-import { connect, defineStore, startNode } from "../../src/index.js";
+import { PlainDuplexTransport } from "../../../../internal/transport-common/test/support/plain-duplex.ts";
+import { connect, defineStore, startNode } from "../../src/index.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "octopii-duplex-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -1,8 +1,8 @@
 import { createManualTime } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
-import { Gateway, type LocalStore } from "../../src/remote/rpc/gateway.js";
-import type { BatchRequest } from "../../src/remote/rpc/protocol.js";
-import type { StoreParts } from "../../src/schema/store-parts.js";
+import { Gateway, type LocalStore } from "../../src/remote/rpc/gateway.ts";
+import type { BatchRequest } from "../../src/remote/rpc/protocol.ts";
+import type { StoreParts } from "../../src/schema/store-parts.ts";
 
 it("forwards a node's own batch again only after the earlier attempt has ended", async () => {
   const runOnLeader = vi.fn(() => Promise.reject(new Error("The leader changed.")));

@@ -1,7 +1,7 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { memoryEngine } from "../../src/index.js";
-import { startCounter } from "./support.js";
+import { memoryEngine } from "../../src/index.ts";
+import { startCounter } from "./support.ts";
 
 beforeAll(() => prepareWalrus());
 

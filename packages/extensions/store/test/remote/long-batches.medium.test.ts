@@ -3,13 +3,13 @@ import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cl
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { Admission } from "../../src/execution/requests/admission.js";
-import type { Batch } from "../../src/execution/requests/batch.js";
-import { type RunCommand, runBatch } from "../../src/execution/requests/run-batch.js";
-import { connect, defineStore, type StoreError, table } from "../../src/index.js";
-import { QueuedBatch } from "../../src/node/queued-batch.js";
-import type { StoreParts } from "../../src/schema/store-parts.js";
-import { createManualLog } from "../support/manual-log.js";
+import { Admission } from "../../src/execution/requests/admission.ts";
+import type { Batch } from "../../src/execution/requests/batch.ts";
+import { type RunCommand, runBatch } from "../../src/execution/requests/run-batch.ts";
+import { connect, defineStore, type StoreError, table } from "../../src/index.ts";
+import { QueuedBatch } from "../../src/node/queued-batch.ts";
+import type { StoreParts } from "../../src/schema/store-parts.ts";
+import { createManualLog } from "../support/manual-log.ts";
 
 it("applies exactly the calls that a response names, however entries are discarded", async () => {
   const check = async (steps: number[]): Promise<void> => {

@@ -1,8 +1,8 @@
 import { asClient, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { connect } from "../../src/index.js";
-import { type Counter, startCounter } from "./support.js";
+import { connect } from "../../src/index.ts";
+import { type Counter, startCounter } from "./support.ts";
 
 beforeAll(() => prepareWalrus());
 

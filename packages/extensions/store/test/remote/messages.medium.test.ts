@@ -2,7 +2,7 @@ import type { Stream } from "@octopii/interfaces";
 import { asClient } from "@octopii/test-helpers/simulated-cluster";
 import { prepareWalrus } from "@octopii/walrus";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { startCounter } from "./support.js";
+import { startCounter } from "./support.ts";
 
 it("sends fewer than 7 messages for each of a client's consecutive commands", async () => {
   await prepareWalrus();

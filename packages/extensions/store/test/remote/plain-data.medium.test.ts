@@ -1,7 +1,7 @@
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { connect, defineStore, table } from "../../src/index.js";
+import { connect, defineStore, table } from "../../src/index.ts";
 
 const store = defineStore({
   name: "data",

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type Call, maxBatchCalls } from "../../src/execution/requests/batch.js";
-import { encodeMessage } from "../../src/remote/rpc/batch-codec.js";
-import { commandMethod } from "../../src/remote/rpc/protocol.js";
+import { type Call, maxBatchCalls } from "../../src/execution/requests/batch.ts";
+import { encodeMessage } from "../../src/remote/rpc/batch-codec.ts";
+import { commandMethod } from "../../src/remote/rpc/protocol.ts";
 
 const { request, response } = commandMethod;
 const header = ["a", 1, [[0, "put"]]];

@@ -1,14 +1,14 @@
 import { asClient } from "@octopii/test-helpers/simulated-cluster";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { getPrefixRange } from "../../src/data/encoding/keys.js";
-import type { RequestSummary } from "../../src/data/machine/entry.js";
-import { Overlay } from "../../src/execution/executor/overlay.js";
-import { Transaction } from "../../src/execution/executor/transaction.js";
-import { runBatch } from "../../src/execution/requests/run-batch.js";
-import { memoryEngine } from "../../src/index.js";
-import { createManualLog } from "../support/manual-log.js";
-import { startCounter } from "./support.js";
+import { getPrefixRange } from "../../src/data/encoding/keys.ts";
+import type { RequestSummary } from "../../src/data/machine/entry.ts";
+import { Overlay } from "../../src/execution/executor/overlay.ts";
+import { Transaction } from "../../src/execution/executor/transaction.ts";
+import { runBatch } from "../../src/execution/requests/run-batch.ts";
+import { memoryEngine } from "../../src/index.ts";
+import { createManualLog } from "../support/manual-log.ts";
+import { startCounter } from "./support.ts";
 
 beforeAll(() => prepareWalrus());
 

@@ -9,9 +9,9 @@ import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { findProgram } from "../../../../../tools/shared/find-program.js";
-import { openStore, restoreNode, type StartOptions, startNode } from "../../src/index.js";
-import { defineCounter } from "./support.js";
+import { findProgram } from "../../../../../tools/shared/find-program.ts";
+import { openStore, restoreNode, type StartOptions, startNode } from "../../src/index.ts";
+import { defineCounter } from "./support.ts";
 
 const counter = defineCounter();
 const previous = process.cwd();

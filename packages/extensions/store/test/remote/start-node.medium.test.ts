@@ -9,9 +9,9 @@ import {
 } from "@octopii/certificates";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { connect, startNode } from "../../src/index.js";
-import { completeOptions } from "../../src/node/io/environment.js";
-import { type Counter, defineCounter } from "./support.js";
+import { connect, startNode } from "../../src/index.ts";
+import { completeOptions } from "../../src/node/io/environment.ts";
+import { type Counter, defineCounter } from "./support.ts";
 
 let root: string;
 beforeEach(async () => {

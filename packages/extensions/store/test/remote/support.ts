@@ -4,7 +4,7 @@ import {
   type StoreClusterSettings,
   startCluster,
 } from "@octopii/test-helpers/simulated-store-cluster";
-import { connect, defineStore, type StoreNode, table } from "../../src/index.js";
+import { connect, defineStore, type StoreNode, table } from "../../src/index.ts";
 
 /** `hooks.onAdd` lets a test inject a fault after a command has run and before it commits. */
 export function defineCounter(hooks: { onAdd?: () => void } = {}) {

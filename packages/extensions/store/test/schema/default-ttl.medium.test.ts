@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { defineStore, type Engine, memoryEngine, table } from "../../src/index.js";
+import { defineStore, type Engine, memoryEngine, table } from "../../src/index.ts";
 
 const define = (ttlMs?: number) =>
   defineStore({

@@ -1,4 +1,4 @@
-import { defineStore, type Migration, table } from "../../src/index.js";
+import { defineStore, type Migration, table } from "../../src/index.ts";
 
 /** Each version multiplies the unit of `amount` by ten, so a repeated or missed step shows. */
 export interface Row {

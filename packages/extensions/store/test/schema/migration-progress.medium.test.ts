@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { readTables } from "../../src/admin.js";
-import { defineStore, type Engine, memoryEngine, table } from "../../src/index.js";
+import { readTables } from "../../src/admin.ts";
+import { defineStore, type Engine, memoryEngine, table } from "../../src/index.ts";
 
 /** Version 2 converts a price to cents in a step that ends with `getCursor`. */
 const definePrices = (getCursor?: (cursor: never) => unknown) =>

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { defineStore, isRejection, table } from "../../src/index.js";
+import { defineStore, isRejection, table } from "../../src/index.ts";
 
 /** With `hasAdditions`, a release has a unique index, a longer TTL, a job type and a command. */
 function define(release: number, hasAdditions = false) {

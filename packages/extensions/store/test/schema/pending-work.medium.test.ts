@@ -2,7 +2,7 @@ import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cl
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { connect, defineStore, type JobDefinition, type StoreDefinition } from "../../src/index.js";
+import { connect, defineStore, type JobDefinition, type StoreDefinition } from "../../src/index.ts";
 
 const strict = z.object({ currency: z.string() });
 

@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it, vi } from "vitest";
-import { defineStore, type StoreDefinition, table } from "../../src/index.js";
-import { defineLedger, scale } from "./ledger.js";
+import { defineStore, type StoreDefinition, table } from "../../src/index.ts";
+import { defineLedger, scale } from "./ledger.ts";
 
 function fail(): never {
   throw new Error("hunter2");

@@ -2,15 +2,15 @@ import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cl
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { hashSchema } from "../../src/data/tables/hash-schema.js";
-import { validate } from "../../src/definition/validate.js";
+import { hashSchema } from "../../src/data/tables/hash-schema.ts";
+import { validate } from "../../src/definition/validate.ts";
 import {
   type ConnectOptions,
   connect,
   type StoreDefinition,
   type StoreNode,
-} from "../../src/index.js";
-import { shops } from "./shop.js";
+} from "../../src/index.ts";
+import { shops } from "./shop.ts";
 
 type Shop = typeof shops.notes;
 const euros = { id: "tea", amount: 100, currency: "EUR" };

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { defineLedger, type Ledger, scale } from "./ledger.js";
+import { defineLedger, type Ledger, scale } from "./ledger.ts";
 
 const rows = 30;
 const defaultTiming = {

@@ -4,11 +4,11 @@ import * as fc from "fast-check";
 import * as v from "valibot";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { ForeignFields } from "../../src/data/tables/inspect-row.js";
-import { Overlay } from "../../src/execution/executor/overlay.js";
-import { Transaction } from "../../src/execution/executor/transaction.js";
-import { table } from "../../src/index.js";
-import { createManualLog } from "../support/manual-log.js";
+import { ForeignFields } from "../../src/data/tables/inspect-row.ts";
+import { Overlay } from "../../src/execution/executor/overlay.ts";
+import { Transaction } from "../../src/execution/executor/transaction.ts";
+import { table } from "../../src/index.ts";
+import { createManualLog } from "../support/manual-log.ts";
 
 // One schema writes a row, and an edited one changes it, as after a deploy or a rollback.
 

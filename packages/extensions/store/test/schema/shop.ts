@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { defineStore, type Table, table } from "../../src/index.js";
+import { defineStore, type Table, table } from "../../src/index.ts";
 
 export interface Order {
   readonly amount: number;

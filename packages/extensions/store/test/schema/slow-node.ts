@@ -1,6 +1,6 @@
 // A node in its own process. From the third step on, its migration blocks for `stepMs`, or forever.
-import { createStoreNode } from "../../src/index.js";
-import { defineLedger, scale } from "./ledger.js";
+import { createStoreNode } from "../../src/index.ts";
+import { defineLedger, scale } from "./ledger.ts";
 
 const { version, stepMs, ...options } = JSON.parse(process.argv[2] as string);
 

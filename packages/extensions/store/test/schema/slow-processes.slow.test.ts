@@ -2,8 +2,8 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { createRealCluster, kill } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { connect } from "../../src/index.js";
-import type { Ledger } from "./ledger.js";
+import { connect } from "../../src/index.ts";
+import type { Ledger } from "./ledger.ts";
 
 const total = 18;
 

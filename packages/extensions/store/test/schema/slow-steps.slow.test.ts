@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it, vi } from "vitest";
-import { defineLedger, scale } from "./ledger.js";
+import { defineLedger, scale } from "./ledger.ts";
 
 type Step = ReturnType<typeof scale>;
 /** `block` stops the node that runs the step, as slow synchronous code does. */

@@ -3,12 +3,12 @@ import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import * as v from "valibot";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { ForeignFields } from "../../src/data/tables/inspect-row.js";
-import { addTable, updateCatalog } from "../../src/data/tables/row-access.js";
-import { Overlay } from "../../src/execution/executor/overlay.js";
-import { Transaction } from "../../src/execution/executor/transaction.js";
-import { defineStore, missing, type Table, table } from "../../src/index.js";
-import { createManualLog } from "../support/manual-log.js";
+import { ForeignFields } from "../../src/data/tables/inspect-row.ts";
+import { addTable, updateCatalog } from "../../src/data/tables/row-access.ts";
+import { Overlay } from "../../src/execution/executor/overlay.ts";
+import { Transaction } from "../../src/execution/executor/transaction.ts";
+import { defineStore, missing, type Table, table } from "../../src/index.ts";
+import { createManualLog } from "../support/manual-log.ts";
 
 /** Returns a table with `schema` whose row "a" was written by other code. */
 function open(schema: StandardSchema, stored: unknown) {

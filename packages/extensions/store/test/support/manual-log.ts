@@ -1,9 +1,9 @@
 import { systemRandom } from "@octopii/system";
-import { memoryEngine } from "../../src/data/engine/memory-engine.js";
-import { StoreMachine } from "../../src/data/machine/store-machine.js";
-import { Executor } from "../../src/execution/executor/executor.js";
-import { Reads } from "../../src/execution/executor/reads.js";
-import { StoreClock } from "../../src/execution/executor/store-clock.js";
+import { memoryEngine } from "../../src/data/engine/memory-engine.ts";
+import { StoreMachine } from "../../src/data/machine/store-machine.ts";
+import { Executor } from "../../src/execution/executor/executor.ts";
+import { Reads } from "../../src/execution/executor/reads.ts";
+import { StoreClock } from "../../src/execution/executor/store-clock.ts";
 
 interface Proposal {
   readonly entry: Uint8Array;

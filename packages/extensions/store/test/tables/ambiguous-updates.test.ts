@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineStore, missing, table } from "../../src/index.js";
-import { testStore } from "../../src/testing.js";
+import { defineStore, missing, table } from "../../src/index.ts";
+import { testStore } from "../../src/testing.ts";
 
 const profile = z.object({
   name: z.string(),

@@ -1,8 +1,8 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, expectTypeOf, it } from "vitest";
-import type { FieldPath } from "../../src/definition/define-table.js";
-import { type Database, defineStore, missing, table } from "../../src/index.js";
-import { plain, startDirectory } from "./directory.js";
+import type { FieldPath } from "../../src/definition/define-table.ts";
+import { type Database, defineStore, missing, table } from "../../src/index.ts";
+import { plain, startDirectory } from "./directory.ts";
 
 type Post = { tags?: string[] | null; year?: number; meta?: { slugs: readonly string[] } };
 const posts = table<Post>().index("tag", ["tags[]", "year"]).unique("slug", ["meta.slugs[]"]);

@@ -4,14 +4,14 @@ import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { z as z3 } from "zod/v3";
-import { hashRowSchema, hashSchema } from "../../src/data/tables/hash-schema.js";
+import { hashRowSchema, hashSchema } from "../../src/data/tables/hash-schema.ts";
 import {
   defineStore,
   missing,
   type StandardSchema,
   type TableDefinition,
   table,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 type Row = { name: unknown; id?: number; role?: string; tags?: string[]; lines?: object[] };
 

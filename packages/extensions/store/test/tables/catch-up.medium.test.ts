@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { createPeople, defineDirectory, plain } from "./directory.js";
+import { createPeople, defineDirectory, plain } from "./directory.ts";
 
 it("replays a long log in small batches, so that a restarted node stays responsive", async () => {
   const bytesByEvent = new Map<number, number>();

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { defineStore, type Key, table } from "../../src/index.js";
+import { defineStore, type Key, table } from "../../src/index.ts";
 
 const store = defineStore({
   name: "members",

@@ -7,7 +7,7 @@ import {
   type StoreNodeOptions,
   type TableDefinition,
   table,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 export type Person = { email?: string; city?: string };
 

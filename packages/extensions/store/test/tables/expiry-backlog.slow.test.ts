@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { type CommandContext, defineStore, table } from "../../src/index.js";
+import { type CommandContext, defineStore, table } from "../../src/index.ts";
 
 const rowsPerFill = 10_000;
 const store = defineStore({

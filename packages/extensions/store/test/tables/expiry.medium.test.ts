@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { defineStore, table } from "../../src/index.js";
-import { byBoth, createPeople, type Person, plain, startDirectory } from "./directory.js";
+import { defineStore, table } from "../../src/index.ts";
+import { byBoth, createPeople, type Person, plain, startDirectory } from "./directory.ts";
 
 describe("a row with a TTL", () => {
   it("is hidden on time even if no leader can delete it", async () => {

@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import type { FieldPath } from "../../src/definition/define-table.js";
+import type { FieldPath } from "../../src/definition/define-table.ts";
 import {
   type CommandContext,
   type Database,
@@ -12,7 +12,7 @@ import {
   type QueryContext,
   type ReadonlyDatabase,
   table,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 describe("the reads of a handler", () => {
   const store = defineStore({

@@ -1,8 +1,8 @@
 import { asClient, getSystem, members } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { connect, defineStore, type TableDefinition } from "../../src/index.js";
-import { byCity, createPeople, type Person, plain } from "./directory.js";
+import { connect, defineStore, type TableDefinition } from "../../src/index.ts";
+import { byCity, createPeople, type Person, plain } from "./directory.ts";
 
 type Commands = { append(city: string): Promise<number> };
 

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { type Database, defineStore, type TableDefinition, table } from "../../src/index.js";
+import { type Database, defineStore, type TableDefinition, table } from "../../src/index.ts";
 import {
   byBoth,
   byCity,
@@ -8,7 +8,7 @@ import {
   defineDirectory,
   plain,
   startDirectory,
-} from "./directory.js";
+} from "./directory.ts";
 
 const timedOutOnBuild = {
   code: "OCTOPII_TIMEOUT",

@@ -1,8 +1,8 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { type Database, defineStore, type Key, missing, table } from "../../src/index.js";
-import { compareRows, createRangeFilter } from "../../src/node/admin/compare-rows.js";
-import { createManualLog } from "../support/manual-log.js";
+import { type Database, defineStore, type Key, missing, table } from "../../src/index.ts";
+import { compareRows, createRangeFilter } from "../../src/node/admin/compare-rows.ts";
+import { createManualLog } from "../support/manual-log.ts";
 
 type Event = { user: string; at?: string | number | boolean | Date | null };
 const events = table<Event, Key>().index("at", ["user", "at"]);

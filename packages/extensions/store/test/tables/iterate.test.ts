@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { defineStore, table } from "../../src/index.js";
+import { defineStore, table } from "../../src/index.ts";
 
 const shop = defineStore({
   name: "shop",

@@ -2,8 +2,8 @@ import { type } from "arktype";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { mayHaveDefault } from "../../src/data/tables/may-have-default.js";
-import type { StandardSchema } from "../../src/index.js";
+import { mayHaveDefault } from "../../src/data/tables/may-have-default.ts";
+import type { StandardSchema } from "../../src/index.ts";
 
 const fill = <Row extends object>(row: Row) => ({ role: "user", ...row });
 const assign = (row: { role?: unknown }) => {

@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { type Database, defineStore, missing, table } from "../../src/index.js";
+import { type Database, defineStore, missing, table } from "../../src/index.ts";
 
 const users = table<{ team?: number | null; age?: number; apiKey?: string }>()
   .unique("apiKey", ["apiKey"])

@@ -1,14 +1,14 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { updateCatalog } from "../../src/data/tables/row-access.js";
-import { deleteExpiredRows } from "../../src/data/tables/write-row.js";
-import { isIndexBuilding } from "../../src/definition/errors.js";
-import type { Transaction } from "../../src/execution/executor/transaction.js";
-import { defineStore, missing, type Table, table } from "../../src/index.js";
-import { buildIndexes } from "../../src/schema/build-indexes.js";
-import { applyIndexes, deriveSchema } from "../../src/schema/derive-schema.js";
-import { createManifest } from "../../src/schema/manifest.js";
-import { createManualLog } from "../support/manual-log.js";
+import { updateCatalog } from "../../src/data/tables/row-access.ts";
+import { deleteExpiredRows } from "../../src/data/tables/write-row.ts";
+import { isIndexBuilding } from "../../src/definition/errors.ts";
+import type { Transaction } from "../../src/execution/executor/transaction.ts";
+import { defineStore, missing, type Table, table } from "../../src/index.ts";
+import { buildIndexes } from "../../src/schema/build-indexes.ts";
+import { applyIndexes, deriveSchema } from "../../src/schema/derive-schema.ts";
+import { createManifest } from "../../src/schema/manifest.ts";
+import { createManualLog } from "../support/manual-log.ts";
 
 type Row = { email?: string | null; at?: Date; flags?: { isOn: boolean } };
 type Value = string | number | boolean | Date | null;

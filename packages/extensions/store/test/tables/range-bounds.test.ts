@@ -1,8 +1,8 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import type { RangeOptions } from "../../src/definition/table.js";
-import { defineStore, table } from "../../src/index.js";
-import { createRangeFilter } from "../../src/node/admin/compare-rows.js";
+import type { RangeOptions } from "../../src/definition/table.ts";
+import { defineStore, table } from "../../src/index.ts";
+import { createRangeFilter } from "../../src/node/admin/compare-rows.ts";
 
 type DayKey = [tenant: string, day: number, order: string];
 

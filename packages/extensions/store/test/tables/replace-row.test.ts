@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
-import type { TableBinding } from "../../src/data/tables/row-range.js";
-import { Overlay } from "../../src/execution/executor/overlay.js";
-import { Transaction } from "../../src/execution/executor/transaction.js";
-import { table } from "../../src/index.js";
-import { editRows } from "../../src/node/admin/edit-rows.js";
-import { importRow } from "../../src/node/admin/import-rows.js";
-import { createManualLog } from "../support/manual-log.js";
+import type { TableBinding } from "../../src/data/tables/row-range.ts";
+import { Overlay } from "../../src/execution/executor/overlay.ts";
+import { Transaction } from "../../src/execution/executor/transaction.ts";
+import { table } from "../../src/index.ts";
+import { editRows } from "../../src/node/admin/edit-rows.ts";
+import { importRow } from "../../src/node/admin/import-rows.ts";
+import { createManualLog } from "../support/manual-log.ts";
 
 /** Opens a table at the time `now`. Its row "a" was given `ttlMs` at the time 0. */
 function open(ttlMs: number, now: number, binding: TableBinding = table()) {

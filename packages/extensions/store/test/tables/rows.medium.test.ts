@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeKey, encodeKey } from "../../src/data/encoding/keys.js";
-import type { RangeOptions } from "../../src/definition/table.js";
-import type { Key, ReadonlyTable } from "../../src/index.js";
-import { createManualLog } from "../support/manual-log.js";
+import { decodeKey, encodeKey } from "../../src/data/encoding/keys.ts";
+import type { RangeOptions } from "../../src/definition/table.ts";
+import type { Key, ReadonlyTable } from "../../src/index.ts";
+import { createManualLog } from "../support/manual-log.ts";
 
 type Part = string | number;
 

@@ -1,13 +1,13 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { openBackup } from "../../src/admin.js";
-import { encodeKey, getPrefixRange } from "../../src/data/encoding/keys.js";
-import { readStructures } from "../../src/data/encoding/structures.js";
-import { decodeValue, encodeValue, valueLimits } from "../../src/data/encoding/values.js";
-import type { Transaction } from "../../src/execution/executor/transaction.js";
-import { defineStore, table } from "../../src/index.js";
-import { createManualLog } from "../support/manual-log.js";
+import { openBackup } from "../../src/admin.ts";
+import { encodeKey, getPrefixRange } from "../../src/data/encoding/keys.ts";
+import { readStructures } from "../../src/data/encoding/structures.ts";
+import { decodeValue, encodeValue, valueLimits } from "../../src/data/encoding/values.ts";
+import type { Transaction } from "../../src/execution/executor/transaction.ts";
+import { defineStore, table } from "../../src/index.ts";
+import { createManualLog } from "../support/manual-log.ts";
 
 const createOrder = (id: number) => ({
   id,

@@ -1,7 +1,7 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { defineStore } from "../../src/index.js";
-import { createPeople, type Person, plain } from "./directory.js";
+import { defineStore } from "../../src/index.ts";
+import { createPeople, type Person, plain } from "./directory.ts";
 
 type SignUp = [key: number, email: string];
 type Commands = { signUp(input: SignUp): Promise<void> };

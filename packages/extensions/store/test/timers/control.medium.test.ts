@@ -1,8 +1,8 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import { connectAdmin, type TimerSelection } from "../../src/admin.js";
-import type { TimerOptions } from "../../src/definition/timers.js";
-import { defineStore, table } from "../../src/index.js";
+import { connectAdmin, type TimerSelection } from "../../src/admin.ts";
+import type { TimerOptions } from "../../src/definition/timers.ts";
+import { defineStore, table } from "../../src/index.ts";
 
 const anything = {
   "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) },

@@ -1,9 +1,9 @@
 import { noopLogger } from "@octopii/common";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";
-import type { TimerOptions, TimerRetryOptions } from "../../src/definition/timers.js";
-import { defineStore, table } from "../../src/index.js";
-import { toErrorCode } from "../support/error-code.js";
+import type { TimerOptions, TimerRetryOptions } from "../../src/definition/timers.ts";
+import { defineStore, table } from "../../src/index.ts";
+import { toErrorCode } from "../support/error-code.ts";
 
 const aName = {
   "~standard": {

@@ -1,7 +1,7 @@
-import { isThenable } from "../awaitable.js";
-import { isObject } from "../is-object.js";
-import { forbidPromises, withPromiseHook } from "./forbid-promises.js";
-import { type Protection, protectBuiltIns, restoreBuiltIns } from "./protect-built-ins.js";
+import { isThenable } from "../awaitable.ts";
+import { isObject } from "../is-object.ts";
+import { forbidPromises, withPromiseHook } from "./forbid-promises.ts";
+import { type Protection, protectBuiltIns, restoreBuiltIns } from "./protect-built-ins.ts";
 
 /** Runs synchronous code, and throws if it calls `process.exit()` or exceeds `timeoutMs`. */
 export type RunContained = (run: () => unknown, timeoutMs: number) => unknown;

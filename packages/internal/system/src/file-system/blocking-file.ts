@@ -12,7 +12,7 @@ import {
   writevSync,
 } from "node:fs";
 import type { File, OpenOptions } from "@octopii/interfaces";
-import { type Done, type FileCalls, openNodeFile } from "./node-file.js";
+import { type Done, type FileCalls, openNodeFile } from "./node-file.ts";
 
 /** Passes the result of a synchronous call to a callback, before it returns. */
 function report<Value>(done: Done<Value>, call: () => Value): void {

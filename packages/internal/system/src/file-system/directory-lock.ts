@@ -10,20 +10,20 @@ import {
   trackFileOperation,
 } from "@octopii/common";
 import type { FileLock } from "@octopii/interfaces";
-import { onExit } from "../on-exit.js";
-import { flushBufferedFiles } from "./buffered-files.js";
-import { createSystemError, errnoCode } from "./callbacks.js";
-import { type Beacon, beaconPrefix, holdBeacon, probeBeacon, removeBeacon } from "./lock-beacon.js";
+import { onExit } from "../on-exit.ts";
+import { flushBufferedFiles } from "./buffered-files.ts";
+import { createSystemError, errnoCode } from "./callbacks.ts";
+import { type Beacon, beaconPrefix, holdBeacon, probeBeacon, removeBeacon } from "./lock-beacon.ts";
 import {
   getFileId,
   getOwnerState,
   type Owner,
   type OwnerState,
   ownLocation,
-} from "./owner-state.js";
-import { OwnershipCheck } from "./ownership-check.js";
-import { rename, retryWhileBusy, unlink, unlinkSync } from "./retry-while-busy.js";
-import { syncHandle } from "./sync-handle.js";
+} from "./owner-state.ts";
+import { OwnershipCheck } from "./ownership-check.ts";
+import { rename, retryWhileBusy, unlink, unlinkSync } from "./retry-while-busy.ts";
+import { syncHandle } from "./sync-handle.ts";
 
 /*
  * Locking protocol. A process holds the directory by creating a claim file at `lock`. If a dead

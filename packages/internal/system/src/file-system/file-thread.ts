@@ -1,9 +1,9 @@
 import type { Worker, WorkerOptions } from "node:worker_threads";
 import { onAbort } from "@octopii/common";
-import { createSystemError } from "./callbacks.js";
-import type { FileJob, StepResult } from "./file-steps.js";
-import type { ThreadReply, ThreadRequest } from "./file-thread-main.js";
-import { fileThreadSource } from "./file-thread-source.js";
+import { createSystemError } from "./callbacks.ts";
+import type { FileJob, StepResult } from "./file-steps.ts";
+import type { ThreadReply, ThreadRequest } from "./file-thread-main.ts";
+import { fileThreadSource } from "./file-thread-source.ts";
 
 /** After this long without a message, an idle thread stops and a busy one counts as hung. */
 const quietMs = 1_000;

@@ -13,9 +13,9 @@ import { once } from "node:events";
 import { closeSync, constants, existsSync, openSync } from "node:fs";
 import { chmod, lstat, open } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
-import { errnoCode } from "./callbacks.js";
-import { rename, unlink } from "./retry-while-busy.js";
-import { withShortPath } from "./short-path.js";
+import { errnoCode } from "./callbacks.ts";
+import { rename, unlink } from "./retry-while-busy.ts";
+import { withShortPath } from "./short-path.ts";
 
 /** The start of a beacon's file name. The nonce of its claim follows. */
 export const beaconPrefix = "lock.beacon.";

@@ -1,5 +1,5 @@
 import type { File, FileSystem, OpenOptions } from "@octopii/interfaces";
-import { createSystemError, errnoCode } from "./callbacks.js";
+import { createSystemError, errnoCode } from "./callbacks.ts";
 
 /**
  * A call of `FileSystem` or `File`. The caller chooses a `handle` for each file that it opens, so

@@ -1,10 +1,10 @@
 import type { Worker } from "node:worker_threads";
 import { trackFileCallback } from "@octopii/common";
-import { threadBufferedFiles } from "./buffered-files.js";
-import { createSystemError } from "./callbacks.js";
-import { startFileWorker, supportsFileThreads } from "./file-thread.js";
-import type { LogFiles, LogStep } from "./log-files.js";
-import type { LogReply, LogRequest, SharedWrite } from "./serve-log.js";
+import { threadBufferedFiles } from "./buffered-files.ts";
+import { createSystemError } from "./callbacks.ts";
+import { startFileWorker, supportsFileThreads } from "./file-thread.ts";
+import type { LogFiles, LogStep } from "./log-files.ts";
+import type { LogReply, LogRequest, SharedWrite } from "./serve-log.ts";
 
 /** A larger write gets its own copy. Only the pages that a write has used take memory. */
 const maxSharedBytes = 4 * 1024 * 1024;

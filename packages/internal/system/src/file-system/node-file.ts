@@ -15,9 +15,9 @@ import {
 } from "node:fs";
 import { trackFileCallback, trackFileOperation } from "@octopii/common";
 import type { File, FileAttributes, FileStats, OpenOptions } from "@octopii/interfaces";
-import { toFileStats, toUnixTime, waitForNextTimestamp } from "./attributes.js";
-import { bufferedFiles } from "./buffered-files.js";
-import { callAsync, createSystemError } from "./callbacks.js";
+import { toFileStats, toUnixTime, waitForNextTimestamp } from "./attributes.ts";
+import { bufferedFiles } from "./buffered-files.ts";
+import { callAsync, createSystemError } from "./callbacks.ts";
 
 /**
  * On other platforms `O_DSYNC` is missing or does not reach the drive, so an fsync follows each

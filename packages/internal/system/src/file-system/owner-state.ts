@@ -1,8 +1,8 @@
 import { existsSync, type Stats } from "node:fs";
 import { readFile, readlink, stat, statfs } from "node:fs/promises";
 import { hostname } from "node:os";
-import { errnoCode } from "./callbacks.js";
-import { beaconPrefix, lockFlags, probeBeacon } from "./lock-beacon.js";
+import { errnoCode } from "./callbacks.ts";
+import { beaconPrefix, lockFlags, probeBeacon } from "./lock-beacon.ts";
 
 /** Where a process runs. It determines which other processes can see the process's beacon. */
 interface Location {

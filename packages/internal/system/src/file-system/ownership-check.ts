@@ -10,7 +10,7 @@ import {
   statSync,
 } from "node:fs";
 import { dirname } from "node:path";
-import { createSystemError, errnoCode } from "./callbacks.js";
+import { createSystemError, errnoCode } from "./callbacks.ts";
 
 /** File timestamps advance in steps of up to 10 ms, so a recent one may hide a second change. */
 const timestampStepMs = 20;

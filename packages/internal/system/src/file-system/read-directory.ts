@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { readdir, stat } from "node:fs/promises";
 import type { FileSystem } from "@octopii/interfaces";
-import { errnoCode } from "./callbacks.js";
+import { errnoCode } from "./callbacks.ts";
 
 type Page = NonNullable<Parameters<FileSystem["readDirectory"]>[1]>;
 

@@ -18,7 +18,7 @@ import {
 import { rename as nodeRename, rm as nodeRm, unlink as nodeUnlink } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { getBackoffMs } from "@octopii/common";
-import { errnoCode } from "./callbacks.js";
+import { errnoCode } from "./callbacks.ts";
 
 /** About 5 s in total. A missing permission has the same codes, and is reported that much later. */
 const maxRetries = 56;

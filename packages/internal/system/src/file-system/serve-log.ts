@@ -1,11 +1,11 @@
 import { closeSync, fsyncSync, openSync } from "node:fs";
 import type { MessagePort } from "node:worker_threads";
-import { openBlockingFile } from "./blocking-file.js";
-import { bufferedFiles } from "./buffered-files.js";
-import { describeError } from "./callbacks.js";
-import { DirectLogFiles, type LogStep } from "./log-files.js";
-import { accessFlags } from "./node-file.js";
-import { renameSync } from "./retry-while-busy.js";
+import { openBlockingFile } from "./blocking-file.ts";
+import { bufferedFiles } from "./buffered-files.ts";
+import { describeError } from "./callbacks.ts";
+import { DirectLogFiles, type LogStep } from "./log-files.ts";
+import { accessFlags } from "./node-file.ts";
+import { renameSync } from "./retry-while-busy.ts";
 
 /** A job, or the handle for the write that is in {@link SharedWrite}. */
 export type LogRequest = readonly LogStep[] | string;

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { mkdtemp, open, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname } from "node:path";
-import { rm } from "./retry-while-busy.js";
+import { rm } from "./retry-while-busy.ts";
 
 /** The smallest limit of any platform. A longer path fails with EINVAL. */
 const maxSocketPathBytes = 103;

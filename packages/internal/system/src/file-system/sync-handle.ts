@@ -1,6 +1,6 @@
 import { fsync } from "node:fs";
 import type { FileHandle } from "node:fs/promises";
-import { callAsync } from "./callbacks.js";
+import { callAsync } from "./callbacks.ts";
 
 /**
  * Fsyncs an open file. Use it instead of `handle.sync()`: Yarn's Plug'n'Play replaces `FileHandle`

@@ -1,5 +1,5 @@
 import type { File } from "@octopii/interfaces";
-import { createSystemError } from "./callbacks.js";
+import { createSystemError } from "./callbacks.ts";
 
 /** New work is rejected at this many pending operations, so that retries use bounded memory. */
 const maxPending = 4_096;

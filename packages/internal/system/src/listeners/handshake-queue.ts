@@ -4,7 +4,7 @@
  * Node.js verifies every signature of a peer's chain, even if the chain is untrusted, and has no
  * option to limit the chain. A crafted RSA certificate takes about 9 ms.
  */
-import type { InputQueue, QueuedSocket } from "./queued-socket.js";
+import type { InputQueue, QueuedSocket } from "./queued-socket.ts";
 
 /**
  * After handshakes have run for this long, they pause for as long as they ran. With longer slices,

@@ -1,9 +1,9 @@
 import { createServer, type RequestListener, type Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { admitConnection } from "./admit-connection.js";
-import { InputPacer } from "./input-pacer.js";
-import { QueuedSocket } from "./queued-socket.js";
+import { admitConnection } from "./admit-connection.ts";
+import { InputPacer } from "./input-pacer.ts";
+import { QueuedSocket } from "./queued-socket.ts";
 
 /** The options of node:http that bound the size of a request's headers, and its duration. */
 export const httpLimits = {

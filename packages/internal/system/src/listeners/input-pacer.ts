@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { InputQueue, QueuedSocket } from "./queued-socket.js";
+import type { InputQueue, QueuedSocket } from "./queued-socket.ts";
 
 /**
  * Passes on input in slices, from each socket in rotation. Node.js would otherwise parse up to 2

@@ -1,6 +1,6 @@
-import type { FrameSender, SizedFrame } from "./frame-sender.js";
-import type { FramedStream } from "./framed-stream.js";
-import type { FramedStreams, FramedStreamTable } from "./framed-streams.js";
+import type { FrameSender, SizedFrame } from "./frame-sender.ts";
+import type { FramedStream } from "./framed-stream.ts";
+import type { FramedStreams, FramedStreamTable } from "./framed-streams.ts";
 
 /** The parts of a connection that its receiver drives. */
 export interface MultiplexerParts<Frame extends SizedFrame> {

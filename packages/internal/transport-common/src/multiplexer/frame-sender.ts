@@ -1,4 +1,4 @@
-import type { FramedStream } from "./framed-stream.js";
+import type { FramedStream } from "./framed-stream.ts";
 
 /** If a write has less space left than this, the next data frame goes into a new write. */
 const minDataBytes = 256;

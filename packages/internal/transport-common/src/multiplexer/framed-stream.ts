@@ -3,8 +3,8 @@ import {
   type StreamDirections,
   type StreamError,
   type StreamOwner,
-} from "../base-stream.js";
-import { ReceiveQueue } from "./receive-queue.js";
+} from "../base-stream.ts";
+import { ReceiveQueue } from "./receive-queue.ts";
 
 /** The operations that a stream calls on its connection. */
 export interface FramedStreamOwner extends StreamOwner {

@@ -1,8 +1,8 @@
-import { BaseConnectionStreams, type StreamsOwner } from "../base-connection-streams.js";
-import { validateProtocolName } from "../base-stream.js";
-import { BaseStreamTable, getStreamKind } from "../base-stream-table.js";
-import type { FrameSender, SizedFrame } from "./frame-sender.js";
-import { FramedStream, type FramedStreamOwner } from "./framed-stream.js";
+import { BaseConnectionStreams, type StreamsOwner } from "../base-connection-streams.ts";
+import { validateProtocolName } from "../base-stream.ts";
+import { BaseStreamTable, getStreamKind } from "../base-stream-table.ts";
+import type { FrameSender, SizedFrame } from "./frame-sender.ts";
+import { FramedStream, type FramedStreamOwner } from "./framed-stream.ts";
 
 /** The operations that the streams of a multiplexed connection call on it. */
 export interface FramedStreamsOwner extends StreamsOwner {

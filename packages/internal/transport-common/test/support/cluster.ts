@@ -6,7 +6,7 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import type { Identify, IdentityRejection, TlsTransportOptions } from "@octopii/interfaces";
-import { selfSigned } from "./self-signed.js";
+import { selfSigned } from "./self-signed.ts";
 
 /** A cluster's certificate authority and its node certificates. */
 export interface Cluster {

@@ -1,7 +1,7 @@
 import type { Connection, Stream, TlsTransportOptions, Transport } from "@octopii/interfaces";
 import { byteValues, nonByteValues } from "@octopii/test-helpers/node-values";
 import { expect, it } from "vitest";
-import { transportCodes } from "../../src/index.js";
+import { transportCodes } from "../../src/index.ts";
 import {
   drain,
   echo,
@@ -13,7 +13,7 @@ import {
   until,
   waitForClose,
   writeAll,
-} from "./streams.js";
+} from "./streams.ts";
 
 type CreateNode = (id: number, options?: Partial<TlsTransportOptions>) => Promise<Transport>;
 

@@ -9,8 +9,8 @@ import type {
   TransportDependencies,
 } from "@octopii/interfaces";
 import { afterEach, beforeAll, expect } from "vitest";
-import { type Cluster, createCluster, getNodeOptions } from "./cluster.js";
-import { steadyTime } from "./stalls.js";
+import { type Cluster, createCluster, getNodeOptions } from "./cluster.ts";
+import { steadyTime } from "./stalls.ts";
 
 type CreateTransport<Options, Dependencies> = (
   options: Options,

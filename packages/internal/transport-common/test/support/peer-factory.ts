@@ -6,7 +6,7 @@ import {
   readCertificate,
 } from "@octopii/certificates";
 import type { TlsTransportOptions, Transport } from "@octopii/interfaces";
-import type { Cluster } from "./cluster.js";
+import type { Cluster } from "./cluster.ts";
 
 /** `TransportFixture.createPeer` of `testing`, which depends on this package. */
 type CreatePeer = (request: {

@@ -1,7 +1,7 @@
 // Every native array method works on a view, through the traps of its proxy. These replace the ones
 // that would move every item, and the common scans, for which the traps are about 20 times slower.
-import { absent } from "../state/stored-value.js";
-import type { ListDraft } from "./list-draft.js";
+import { absent } from "../state/stored-value.ts";
+import type { ListDraft } from "./list-draft.ts";
 
 /** `call` has the arguments. */
 type Method = (draft: ListDraft, call: unknown[], view: unknown[]) => unknown;

@@ -1,4 +1,4 @@
-import { Adopter } from "../state/adopter.js";
+import { Adopter } from "../state/adopter.ts";
 
 /**
  * Constructing one makes a stored object keep what queries see of it. A private field is hidden

@@ -2,11 +2,11 @@
 // does not satisfy, and deep comparisons require the native prototype, which a subclass lacks. A
 // view is therefore a native collection with hidden methods of its own.
 import { inspect } from "node:util";
-import { Adopter } from "../state/adopter.js";
-import { createKeyTree, type KeyTree } from "../state/key-tree.js";
-import { upsertMethods } from "../state/native-collection.js";
-import { absent, kinds } from "../state/stored-value.js";
-import { type TableDraft, TableIterator } from "./table-draft.js";
+import { Adopter } from "../state/adopter.ts";
+import { createKeyTree, type KeyTree } from "../state/key-tree.ts";
+import { upsertMethods } from "../state/native-collection.ts";
+import { absent, kinds } from "../state/stored-value.ts";
+import { type TableDraft, TableIterator } from "./table-draft.ts";
 
 /**
  * `structuredClone` and `v8.serialize` bypass a view's methods and read its native items, so they

@@ -1,4 +1,4 @@
-import { refuseChange } from "../state/refuse-change.js";
+import { refuseChange } from "../state/refuse-change.ts";
 
 /** The loans that have been opened since the last call of `settleLoans`. */
 let opened: Loan[] = [];

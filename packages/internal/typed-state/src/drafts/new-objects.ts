@@ -1,8 +1,8 @@
-import { Adopter } from "../state/adopter.js";
-import { freezeNative } from "../state/native-collection.js";
-import { getKind, type Kind, kinds } from "../state/stored-value.js";
-import type { Place } from "./draft.js";
-import { findStoredRow } from "./row-views.js";
+import { Adopter } from "../state/adopter.ts";
+import { freezeNative } from "../state/native-collection.ts";
+import { getKind, type Kind, kinds } from "../state/stored-value.ts";
+import type { Place } from "./draft.ts";
+import { findStoredRow } from "./row-views.ts";
 
 /**
  * Marks an object that was frozen because a command stored it. The application did not ask for

@@ -1,18 +1,18 @@
 // All queries share one read-only view of each stored collection. The collection keeps it, so `===`
 // holds for two reads, a repeated scan creates nothing, and the view is freed with its row.
-import type { List } from "../state/list.js";
-import { refuseChange } from "../state/refuse-change.js";
-import { StoredBytes } from "../state/stored-bytes.js";
-import { copyDate, StoredDate } from "../state/stored-date.js";
-import { getKind, type Kind, kinds, Tree } from "../state/stored-value.js";
-import type { DraftOwner } from "./draft.js";
-import { KeptView } from "./kept-view.js";
-import { createKeyedView, findLostWrite, findNamedProperty } from "./keyed-views.js";
-import { ListDraft } from "./list-draft.js";
-import { checkLoans, Loan, openLoan } from "./loan.js";
-import { createArrayView, createObjectView } from "./proxy-views.js";
-import { createRowViews } from "./row-views.js";
-import { TableDraft } from "./table-draft.js";
+import type { List } from "../state/list.ts";
+import { refuseChange } from "../state/refuse-change.ts";
+import { StoredBytes } from "../state/stored-bytes.ts";
+import { copyDate, StoredDate } from "../state/stored-date.ts";
+import { getKind, type Kind, kinds, Tree } from "../state/stored-value.ts";
+import type { DraftOwner } from "./draft.ts";
+import { KeptView } from "./kept-view.ts";
+import { createKeyedView, findLostWrite, findNamedProperty } from "./keyed-views.ts";
+import { ListDraft } from "./list-draft.ts";
+import { checkLoans, Loan, openLoan } from "./loan.ts";
+import { createArrayView, createObjectView } from "./proxy-views.ts";
+import { createRowViews } from "./row-views.ts";
+import { TableDraft } from "./table-draft.ts";
 
 /** The drafts of queries open their children themselves, so only a write reaches their owner. */
 const owner: DraftOwner = {

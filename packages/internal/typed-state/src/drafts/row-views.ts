@@ -1,9 +1,9 @@
 // What a query sees of a small object or array. A frozen object would not do, because code outside
 // strict mode ignores a failed write, and only a proxy can throw there. The target of each proxy is
 // the stored value itself, so only writes and the reads of children need a trap.
-import { refuseChange, refuseFreezing } from "../state/refuse-change.js";
-import { KeptView } from "./kept-view.js";
-import { openLoan } from "./loan.js";
+import { refuseChange, refuseFreezing } from "../state/refuse-change.ts";
+import { KeptView } from "./kept-view.ts";
+import { openLoan } from "./loan.ts";
 
 type Key = string | symbol | number;
 type Row = Record<Key, unknown>;

@@ -1,8 +1,8 @@
 import { types } from "node:util";
-import { addNativeChild, createNative } from "../state/native-collection.js";
-import { holdsBytes, Tree } from "../state/stored-value.js";
-import { findStoredRow } from "./row-views.js";
-import { findDraft } from "./scope.js";
+import { addNativeChild, createNative } from "../state/native-collection.ts";
+import { holdsBytes, Tree } from "../state/stored-value.ts";
+import { findStoredRow } from "./row-views.ts";
+import { findDraft } from "./scope.ts";
 
 /** Rows are near the top of a result. This limit also ends the search in a cycle. */
 const maxDepth = 8;

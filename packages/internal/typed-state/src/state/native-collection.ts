@@ -1,5 +1,5 @@
-import { refuseChange } from "./refuse-change.js";
-import { type Kind, kinds } from "./stored-value.js";
+import { refuseChange } from "./refuse-change.ts";
+import { type Kind, kinds } from "./stored-value.ts";
 
 const inheritedKeys = new Set<unknown>(Object.getOwnPropertyNames(Object.prototype));
 

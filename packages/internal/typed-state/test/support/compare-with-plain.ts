@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { createRandom } from "@octopii/testing";
-import { applyDelta, forEachChild, hashState, isCollection, readState } from "../../src/index.js";
-import { describeExactly, hasSharing, type RandomHandler, separate } from "./random-handler.js";
-import { openQuery, record, restore, store } from "./states.js";
+import { applyDelta, forEachChild, hashState, isCollection, readState } from "../../src/index.ts";
+import { describeExactly, hasSharing, type RandomHandler, separate } from "./random-handler.ts";
+import { openQuery, record, restore, store } from "./states.ts";
 
 /** A query gets a view for each place of a collection, so it would not notice this. */
 function assertUnshared(stored: unknown, seen: Set<object>): void {

@@ -1,7 +1,7 @@
 import { isObject } from "@octopii/common";
 import type { SeededRandom } from "@octopii/testing";
-import { maxNativeSize } from "../../src/state/stored-value.js";
-import { RandomHandler } from "./random-handler.js";
+import { maxNativeSize } from "../../src/state/stored-value.ts";
+import { RandomHandler } from "./random-handler.ts";
 
 /** Few keys, so that the steps of a command often reach the same objects. */
 const keyCount = 3;

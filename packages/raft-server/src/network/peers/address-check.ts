@@ -1,8 +1,8 @@
 import { linkSignals } from "@octopii/common";
 import type { Connection, NodeId } from "@octopii/interfaces";
-import { closeCodes } from "./close-codes.js";
-import { type Handshake, sendHandshake } from "./handshake.js";
-import type { LinkDependencies } from "./link-types.js";
+import { closeCodes } from "./close-codes.ts";
+import { type Handshake, sendHandshake } from "./handshake.ts";
+import type { LinkDependencies } from "./link-types.ts";
 
 /** The timeout of one probe, including its dial. */
 const probeTimeoutMs = 5_000;

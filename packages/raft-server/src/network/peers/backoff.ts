@@ -1,6 +1,6 @@
 import { getBackoffMs } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
-import type { LinkDependencies } from "./link-types.js";
+import type { LinkDependencies } from "./link-types.ts";
 
 /** Exponential backoff with jitter between dials to one peer. */
 export class Backoff {

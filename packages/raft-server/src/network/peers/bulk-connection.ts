@@ -1,10 +1,10 @@
 import { getBackoffMs, getErrorMessage, writeU32 } from "@octopii/common";
 import type { Connection, Scheduler, Stream, Timer, Transport } from "@octopii/interfaces";
-import { FrameStream } from "../frame-stream.js";
-import { connectToPeer } from "./connect-to-peer.js";
-import { FallbackWindow } from "./fallback-window.js";
-import type { LinkDependencies } from "./link-types.js";
-import type { Ping } from "./silence-monitor.js";
+import { FrameStream } from "../frame-stream.ts";
+import { connectToPeer } from "./connect-to-peer.ts";
+import { FallbackWindow } from "./fallback-window.ts";
+import type { LinkDependencies } from "./link-types.ts";
+import type { Ping } from "./silence-monitor.ts";
 
 /**
  * The protocol name and version of the stream that watches a bulk connection, in length-prefixed

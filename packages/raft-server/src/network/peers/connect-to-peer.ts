@@ -1,6 +1,6 @@
 import { getErrorCode } from "@octopii/common";
 import type { Connection, Scheduler, Timer, Transport } from "@octopii/interfaces";
-import { closeCodes } from "./close-codes.js";
+import { closeCodes } from "./close-codes.ts";
 
 /**
  * Whether a dial failed because nothing listens on the port. An unreachable host does not count.

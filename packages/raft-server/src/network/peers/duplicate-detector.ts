@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { LinkDependencies } from "./link-types.js";
+import type { LinkDependencies } from "./link-types.ts";
 
 const maxIncarnations = 8;
 /** One delayed handshake of a stopped process looks like two returns, so more are required. */

@@ -1,6 +1,6 @@
 import type { Clock, Connection, Scheduler, Timer, Transport } from "@octopii/interfaces";
-import { connectAfterReset, isRefused } from "./connect-to-peer.js";
-import type { Ping } from "./silence-monitor.js";
+import { connectAfterReset, isRefused } from "./connect-to-peer.ts";
+import type { Ping } from "./silence-monitor.ts";
 
 /** The delay before dialing a TCP port again that was unavailable. */
 const retryMs = 5_000;

@@ -1,7 +1,7 @@
 import { sanitizeText } from "@octopii/common";
 import type { Clock, IdentityRejection, Logger, NodeId } from "@octopii/interfaces";
-import type { HandshakeError, KnownPeers, StorageReport } from "./known-peers.js";
-import type { LinkDependencies } from "./link-types.js";
+import type { HandshakeError, KnownPeers, StorageReport } from "./known-peers.ts";
+import type { LinkDependencies } from "./link-types.ts";
 
 /** The least time between two warnings about one peer, however often it fails and recovers. */
 const minWarningIntervalMs = 5_000;

@@ -1,5 +1,5 @@
 import type { Connection, Timer } from "@octopii/interfaces";
-import type { LinkDependencies } from "./link-types.js";
+import type { LinkDependencies } from "./link-types.ts";
 
 /** Sends a request on a connection, and calls `onDone` with whether the peer responded. */
 export type Ping = (onDone: (hasResponded: boolean) => void) => void;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { emptyConfiguration } from "../../configuration/index.js";
-import type { Entry } from "../../types.js";
-import type { CaseTable } from "../case.js";
-import { sampleBytes, sampleEntries, sampleHardState, sizedEntries } from "../samples.js";
-import type { LogUnderTest } from "./harness.js";
-import { append, assertEntries } from "./model.js";
+import { emptyConfiguration } from "../../configuration/index.ts";
+import type { Entry } from "../../types.ts";
+import type { CaseTable } from "../case.ts";
+import { sampleBytes, sampleEntries, sampleHardState, sizedEntries } from "../samples.ts";
+import type { LogUnderTest } from "./harness.ts";
+import { append, assertEntries } from "./model.ts";
 
 // The first argument of a storage method is the Raft group. Cases with a single group use 0.
 

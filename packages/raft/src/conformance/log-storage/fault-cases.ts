@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { assertFault, type CaseTable, notAssertion } from "../case.js";
-import { sampleEntries, sampleHardState } from "../samples.js";
-import type { LogUnderTest } from "./harness.js";
-import { append } from "./model.js";
+import { assertFault, type CaseTable, notAssertion } from "../case.ts";
+import { sampleEntries, sampleHardState } from "../samples.ts";
+import type { LogUnderTest } from "./harness.ts";
+import { append } from "./model.ts";
 
 // The first argument of a storage method is the Raft group. Cases with a single group use 0.
 

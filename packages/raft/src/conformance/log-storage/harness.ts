@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
-import type { LogStorage } from "../../interfaces.js";
-import type { Entry, GroupId, HardState } from "../../types.js";
-import { UnderTest } from "../case.js";
+import type { LogStorage } from "../../interfaces.ts";
+import type { Entry, GroupId, HardState } from "../../types.ts";
+import { UnderTest } from "../case.ts";
 import {
   buildModel,
   type LogContents,
@@ -10,7 +10,7 @@ import {
   perform,
   type StorageOperation,
   toContents,
-} from "./model.js";
+} from "./model.ts";
 
 /** An empty {@link LogStorage} with fault injection, created for each case. */
 export interface LogStorageFixture {

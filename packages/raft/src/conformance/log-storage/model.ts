@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import type { LogStorage, StoredLog } from "../../interfaces.js";
-import type { Entry, HardState, SnapshotMetadata } from "../../types.js";
-import { LogImage } from "../memory/log-image.js";
+import type { LogStorage, StoredLog } from "../../interfaces.ts";
+import type { Entry, HardState, SnapshotMetadata } from "../../types.ts";
+import { LogImage } from "../memory/log-image.ts";
 
 /** One call that changes the log. */
 export type StorageOperation = { readonly hardState: HardState | null } & (

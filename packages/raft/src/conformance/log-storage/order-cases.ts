@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { CaseTable } from "../case.js";
-import { sampleEntries, sampleHardState, sampleSnapshot, sizedEntries } from "../samples.js";
-import type { LogUnderTest } from "./harness.js";
-import { append, install, type StorageOperation } from "./model.js";
+import type { CaseTable } from "../case.ts";
+import { sampleEntries, sampleHardState, sampleSnapshot, sizedEntries } from "../samples.ts";
+import type { LogUnderTest } from "./harness.ts";
+import { append, install, type StorageOperation } from "./model.ts";
 
 /** Writes the same indexes three times, truncating the log in between. */
 const overwrites: readonly StorageOperation[] = [

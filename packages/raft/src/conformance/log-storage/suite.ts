@@ -1,9 +1,9 @@
-import { type ConformanceCase, createCases } from "../case.js";
-import { appendCases } from "./append-cases.js";
-import { corruptionCases, failWritesCases } from "./fault-cases.js";
-import { type LogStorageFactory, LogUnderTest } from "./harness.js";
-import { installCases } from "./install-cases.js";
-import { orderCases } from "./order-cases.js";
+import { type ConformanceCase, createCases } from "../case.ts";
+import { appendCases } from "./append-cases.ts";
+import { corruptionCases, failWritesCases } from "./fault-cases.ts";
+import { type LogStorageFactory, LogUnderTest } from "./harness.ts";
+import { installCases } from "./install-cases.ts";
+import { orderCases } from "./order-cases.ts";
 
 /** Options of {@link testLogStorage}. */
 export interface LogStorageSuiteOptions {

@@ -1,4 +1,4 @@
-import type { Entry, HardState, Index, SnapshotMetadata, Term, TermRun } from "../../types.js";
+import type { Entry, HardState, Index, SnapshotMetadata, Term, TermRun } from "../../types.ts";
 
 /** One group's log as plain data. Throws on operations that a correct driver never requests. */
 export class LogImage {

@@ -1,7 +1,7 @@
 import type { Scheduler } from "@octopii/interfaces";
-import type { LogStorage, StoredLog } from "../../interfaces.js";
-import type { Entry, GroupId, HardState, Index, SnapshotMetadata } from "../../types.js";
-import { LogImage } from "./log-image.js";
+import type { LogStorage, StoredLog } from "../../interfaces.ts";
+import type { Entry, GroupId, HardState, Index, SnapshotMetadata } from "../../types.ts";
+import { LogImage } from "./log-image.ts";
 
 /** Options of {@link createMemoryLogStorage}. */
 export interface MemoryLogStorageOptions {

@@ -1,10 +1,10 @@
 import { linkSignals, orAborted, sleep } from "@octopii/common";
 import type { NodeId, Scheduler } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
-import type { PeerNetwork, PeerReceiver } from "../../interfaces.js";
-import type { InstallSnapshot, Message } from "../../messages.js";
-import { untilAborted } from "../../node/async-iterables.js";
-import type { GroupId } from "../../types.js";
+import type { PeerNetwork, PeerReceiver } from "../../interfaces.ts";
+import type { InstallSnapshot, Message } from "../../messages.ts";
+import { untilAborted } from "../../node/async-iterables.ts";
+import type { GroupId } from "../../types.ts";
 
 /** Options of {@link createMemoryNetwork}. */
 export interface MemoryNetworkOptions {

@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { SnapshotStorage, SnapshotWriter } from "../../interfaces.js";
-import type { GroupId, Index, SnapshotMetadata } from "../../types.js";
+import type { SnapshotStorage, SnapshotWriter } from "../../interfaces.ts";
+import type { GroupId, Index, SnapshotMetadata } from "../../types.ts";
 
 /** An in-memory {@link SnapshotStorage} that can simulate power loss and corruption. */
 export interface MemorySnapshotStorage extends SnapshotStorage {

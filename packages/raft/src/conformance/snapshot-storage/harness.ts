@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { concatBytes } from "@octopii/common";
-import type { SnapshotStorage, SnapshotWriter } from "../../interfaces.js";
-import type { GroupId, Index } from "../../types.js";
-import { notAssertion, UnderTest } from "../case.js";
-import { sampleBytes, sampleSnapshot } from "../samples.js";
+import type { SnapshotStorage, SnapshotWriter } from "../../interfaces.ts";
+import type { GroupId, Index } from "../../types.ts";
+import { notAssertion, UnderTest } from "../case.ts";
+import { sampleBytes, sampleSnapshot } from "../samples.ts";
 
 /** An empty {@link SnapshotStorage} with fault injection, created for each case. */
 export interface SnapshotStorageFixture {

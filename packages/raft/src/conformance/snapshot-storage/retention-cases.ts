@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { assertFault, type CaseTable, notAssertion } from "../case.js";
-import { assertBytes, collect, type SnapshotsUnderTest, sampleData } from "./harness.js";
+import { assertFault, type CaseTable, notAssertion } from "../case.ts";
+import { assertBytes, collect, type SnapshotsUnderTest, sampleData } from "./harness.ts";
 
 // The first argument of a storage method is the Raft group. Cases with a single group use 0.
 

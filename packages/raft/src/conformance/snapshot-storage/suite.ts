@@ -1,7 +1,7 @@
-import { type ConformanceCase, createCases } from "../case.js";
-import { type SnapshotStorageFactory, SnapshotsUnderTest } from "./harness.js";
-import { corruptionCases, retentionCases } from "./retention-cases.js";
-import { createSizeCases, writingCases } from "./writing-cases.js";
+import { type ConformanceCase, createCases } from "../case.ts";
+import { type SnapshotStorageFactory, SnapshotsUnderTest } from "./harness.ts";
+import { corruptionCases, retentionCases } from "./retention-cases.ts";
+import { createSizeCases, writingCases } from "./writing-cases.ts";
 
 /** Options of {@link testSnapshotStorage}. */
 export interface SnapshotStorageSuiteOptions {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { type CaseTable, notAssertion } from "../case.js";
-import { sampleBytes, sampleSnapshot } from "../samples.js";
-import { type SnapshotsUnderTest, sampleData } from "./harness.js";
+import { type CaseTable, notAssertion } from "../case.ts";
+import { sampleBytes, sampleSnapshot } from "../samples.ts";
+import { type SnapshotsUnderTest, sampleData } from "./harness.ts";
 
 // The first argument of a storage method is the Raft group. Cases with a single group use 0.
 

@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { PeerProgress, RaftStatus } from "../../core/input-output.js";
-import type { RaftError } from "../../errors.js";
-import type { Index } from "../../types.js";
-import { changeRejected, failure, timeoutError } from "../call-errors.js";
-import type { Waiter } from "./waiter.js";
+import type { PeerProgress, RaftStatus } from "../../core/input-output.ts";
+import type { RaftError } from "../../errors.ts";
+import type { Index } from "../../types.ts";
+import { changeRejected, failure, timeoutError } from "../call-errors.ts";
+import type { Waiter } from "./waiter.ts";
 
 interface Learner {
   readonly id: NodeId;

@@ -4,11 +4,11 @@ import {
   type ConfigurationChange,
   isJoint,
   type MemberChangeType,
-} from "../../configuration/index.js";
-import { isNodeId } from "../../configuration/validate.js";
-import type { ChangeRejection, ChangeRequest, ChangeResult } from "../../core/input-output.js";
-import type { RaftError } from "../../errors.js";
-import type { Entry, Index, Term } from "../../types.js";
+} from "../../configuration/index.ts";
+import { isNodeId } from "../../configuration/validate.ts";
+import type { ChangeRejection, ChangeRequest, ChangeResult } from "../../core/input-output.ts";
+import type { RaftError } from "../../errors.ts";
+import type { Entry, Index, Term } from "../../types.ts";
 import {
   changeRejected,
   failure,
@@ -17,8 +17,8 @@ import {
   resultMissed,
   timeoutError,
   unconfirmedChange,
-} from "../call-errors.js";
-import type { Waiter } from "./waiter.js";
+} from "../call-errors.ts";
+import type { Waiter } from "./waiter.ts";
 
 interface Change {
   readonly request: ChangeRequest;

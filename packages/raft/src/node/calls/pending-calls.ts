@@ -1,24 +1,24 @@
 import type { NodeId } from "@octopii/interfaces";
-import { listMembers } from "../../configuration/index.js";
+import { listMembers } from "../../configuration/index.ts";
 import type {
   ChangeResult,
   ProposalResult,
   RaftInput,
   ReadReady,
-} from "../../core/input-output.js";
-import type { RaftCore } from "../../core/raft-core.js";
-import type { RaftError } from "../../errors.js";
-import type { TraceEvent, TraceSink } from "../../trace.js";
-import type { Entry, Index } from "../../types.js";
-import { notMember, proposalRejected, timeoutError, unconfirmedRead } from "../call-errors.js";
-import type { Inbox } from "../inbox.js";
-import type { RaftNodeConfig } from "../node-options.js";
-import { CatchUp } from "./catch-up.js";
-import { Changes } from "./changes.js";
-import { Proposals } from "./proposals.js";
-import { Reads } from "./reads.js";
-import { Transfers } from "./transfers.js";
-import type { Waiter } from "./waiter.js";
+} from "../../core/input-output.ts";
+import type { RaftCore } from "../../core/raft-core.ts";
+import type { RaftError } from "../../errors.ts";
+import type { TraceEvent, TraceSink } from "../../trace.ts";
+import type { Entry, Index } from "../../types.ts";
+import { notMember, proposalRejected, timeoutError, unconfirmedRead } from "../call-errors.ts";
+import type { Inbox } from "../inbox.ts";
+import type { RaftNodeConfig } from "../node-options.ts";
+import { CatchUp } from "./catch-up.ts";
+import { Changes } from "./changes.ts";
+import { Proposals } from "./proposals.ts";
+import { Reads } from "./reads.ts";
+import { Transfers } from "./transfers.ts";
+import type { Waiter } from "./waiter.ts";
 
 const noReads = { queued: [], abandoned: [] } as const;
 

@@ -1,10 +1,10 @@
-import { appendItem } from "../../append-item.js";
-import type { ProposalResult } from "../../core/input-output.js";
-import type { RaftError } from "../../errors.js";
-import type { ProposalRejection } from "../../messages.js";
-import type { Entry, Index } from "../../types.js";
-import { leadershipLost, resultMissed, timeoutError } from "../call-errors.js";
-import type { Waiter } from "./waiter.js";
+import { appendItem } from "../../append-item.ts";
+import type { ProposalResult } from "../../core/input-output.ts";
+import type { RaftError } from "../../errors.ts";
+import type { ProposalRejection } from "../../messages.ts";
+import type { Entry, Index } from "../../types.ts";
+import { leadershipLost, resultMissed, timeoutError } from "../call-errors.ts";
+import type { Waiter } from "./waiter.ts";
 
 /**
  * Pending proposals: first queued for the next turn, then appended and waiting to be applied

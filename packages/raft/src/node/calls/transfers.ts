@@ -1,8 +1,8 @@
 import type { NodeId, Outcome } from "@octopii/interfaces";
-import { RaftError } from "../../errors.js";
-import type { TraceEvent } from "../../trace.js";
-import { timeoutError } from "../call-errors.js";
-import type { Waiter } from "./waiter.js";
+import { RaftError } from "../../errors.ts";
+import type { TraceEvent } from "../../trace.ts";
+import { timeoutError } from "../call-errors.ts";
+import type { Waiter } from "./waiter.ts";
 
 interface PendingTransfer {
   readonly target: NodeId;

@@ -11,8 +11,8 @@ import {
   toAbortError,
 } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
-import type { Index, Term } from "../../types.js";
-import { findTimeoutError } from "../call-errors.js";
+import type { Index, Term } from "../../types.ts";
+import { findTimeoutError } from "../call-errors.ts";
 
 const callRules: Rules<
   ProposeOptions & ReadOptions & LearnerOptions & VoterOptions & SnapshotOptions

@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import type { SnapshotPrefix } from "../../messages.js";
+import type { SnapshotPrefix } from "../../messages.ts";
 
 /**
  * Counts and checksums a prefix of a snapshot. Two prefixes of one snapshot differ only if the

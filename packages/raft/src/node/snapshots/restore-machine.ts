@@ -1,5 +1,5 @@
 import { isThenable, plainView } from "@octopii/common";
-import type { StateMachine } from "../../interfaces.js";
+import type { StateMachine } from "../../interfaces.ts";
 
 type Step = IteratorResult<Uint8Array>;
 

@@ -1,5 +1,5 @@
 import type { Clock, Logger, NodeId } from "@octopii/interfaces";
-import type { Index } from "../../types.js";
+import type { Index } from "../../types.ts";
 
 /** The log position retained for one follower. */
 interface Held {

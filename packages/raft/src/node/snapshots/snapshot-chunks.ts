@@ -1,5 +1,5 @@
 import { claimOnce, findBytesError, isIterable, isObject, openSource } from "@octopii/common";
-import type { SnapshotView } from "../../interfaces.js";
+import type { SnapshotView } from "../../interfaces.ts";
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 type Step = IteratorResult<Uint8Array>;

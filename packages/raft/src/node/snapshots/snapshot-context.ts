@@ -12,11 +12,11 @@ import type {
   SnapshotStorage,
   SnapshotWriter,
   StateMachine,
-} from "../../interfaces.js";
-import type { GroupId, SnapshotMetadata } from "../../types.js";
-import { maxHoldMs, untilAborted } from "../async-iterables.js";
-import { snapshotFailed } from "../call-errors.js";
-import type { RaftNodeConfig } from "../node-options.js";
+} from "../../interfaces.ts";
+import type { GroupId, SnapshotMetadata } from "../../types.ts";
+import { maxHoldMs, untilAborted } from "../async-iterables.ts";
+import { snapshotFailed } from "../call-errors.ts";
+import type { RaftNodeConfig } from "../node-options.ts";
 
 /** The dependencies of snapshot operations. */
 export interface SnapshotDependencies {

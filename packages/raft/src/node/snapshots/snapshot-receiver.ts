@@ -1,13 +1,13 @@
 import { orAborted } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
-import type { SnapshotWriter } from "../../interfaces.js";
-import type { Heartbeat, InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
-import type { TraceEvent } from "../../trace.js";
-import type { Term } from "../../types.js";
-import { untilAborted } from "../async-iterables.js";
-import { snapshotFailed } from "../call-errors.js";
-import { PrefixHash } from "./prefix.js";
-import type { SnapshotContext } from "./snapshot-context.js";
+import type { SnapshotWriter } from "../../interfaces.ts";
+import type { Heartbeat, InstallSnapshot, SnapshotResumeOffset } from "../../messages.ts";
+import type { TraceEvent } from "../../trace.ts";
+import type { Term } from "../../types.ts";
+import { untilAborted } from "../async-iterables.ts";
+import { snapshotFailed } from "../call-errors.ts";
+import { PrefixHash } from "./prefix.ts";
+import type { SnapshotContext } from "./snapshot-context.ts";
 
 /** A partially received snapshot. */
 interface PartialSnapshot {

@@ -1,13 +1,13 @@
 import { getBackoffMs, orAborted, PendingWork, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import type { SnapshotReport } from "../../core/input-output.js";
-import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
-import type { Index, SnapshotMetadata } from "../../types.js";
-import { yieldPeriodically } from "../async-iterables.js";
-import { snapshotFailed } from "../call-errors.js";
-import { skipPrefix } from "./prefix.js";
-import type { RetainedLog } from "./retained-log.js";
-import { type SnapshotContext, throttle } from "./snapshot-context.js";
+import type { SnapshotReport } from "../../core/input-output.ts";
+import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.ts";
+import type { Index, SnapshotMetadata } from "../../types.ts";
+import { yieldPeriodically } from "../async-iterables.ts";
+import { snapshotFailed } from "../call-errors.ts";
+import { skipPrefix } from "./prefix.ts";
+import type { RetainedLog } from "./retained-log.ts";
+import { type SnapshotContext, throttle } from "./snapshot-context.ts";
 
 /** Callbacks of the {@link SnapshotSender}. */
 export interface SnapshotSendEvents {

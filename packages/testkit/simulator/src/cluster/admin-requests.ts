@@ -1,6 +1,6 @@
 import { type Configuration, listMembers } from "@octopii/raft";
-import type { RaftOracle } from "../oracles/raft-oracle.js";
-import type { SimulatedNode } from "./simulated-node.js";
+import type { RaftOracle } from "../oracles/raft-oracle.ts";
+import type { SimulatedNode } from "./simulated-node.ts";
 
 /** An admin request and its postcondition. */
 export interface AdminRequest {

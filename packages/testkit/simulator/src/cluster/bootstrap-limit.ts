@@ -1,4 +1,4 @@
-import type { MemberOptions } from "./simulated-member.js";
+import type { MemberOptions } from "./simulated-member.ts";
 
 /** The state and options that decide whether a machine bootstraps a cluster. */
 export interface MachineState {

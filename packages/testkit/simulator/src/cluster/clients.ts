@@ -2,14 +2,14 @@ import { noopLogger } from "@octopii/common";
 import { type Client, createClient, type NodeEvent } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, SimulatedProcess } from "@octopii/testing";
-import { isKept } from "../plan/plan.js";
-import type { SimulatedService } from "../service/service.js";
-import type { RunContext } from "./fleet.js";
-import type { Operations, Target } from "./operations.js";
-import { type Endpoint, isEndpoint } from "./service-host.js";
-import { SessionClient, sessionTimeoutMs } from "./session-client.js";
-import type { SimulatedMember } from "./simulated-member.js";
-import { WorkerProcesses } from "./worker-processes.js";
+import { isKept } from "../plan/plan.ts";
+import type { SimulatedService } from "../service/service.ts";
+import type { RunContext } from "./fleet.ts";
+import type { Operations, Target } from "./operations.ts";
+import { type Endpoint, isEndpoint } from "./service-host.ts";
+import { SessionClient, sessionTimeoutMs } from "./session-client.ts";
+import type { SimulatedMember } from "./simulated-member.ts";
+import { WorkerProcesses } from "./worker-processes.ts";
 
 /**
  * How long a client waits for an operation before its outcome counts as unknown. Longer than any

@@ -2,10 +2,10 @@ import { getErrorCode } from "@octopii/common";
 import { isCoreError, type Member } from "@octopii/core";
 import { listMembers } from "@octopii/raft";
 import type { SeededRandom } from "@octopii/testing";
-import type { RestartKind } from "../plan/kinds.js";
-import { reachesBootstrapLimit } from "./bootstrap-limit.js";
-import type { RunContext } from "./fleet.js";
-import { getAddress, type MemberOptions, type SimulatedMember } from "./simulated-member.js";
+import type { RestartKind } from "../plan/kinds.ts";
+import { reachesBootstrapLimit } from "./bootstrap-limit.ts";
+import type { RunContext } from "./fleet.ts";
+import { getAddress, type MemberOptions, type SimulatedMember } from "./simulated-member.ts";
 
 /** How long a restarted node is cut off. The longest outlasts several election timeouts. */
 const partitionMs = [50, 300, 1_500];

@@ -2,10 +2,10 @@ import { hideRaftLimits } from "@octopii/common";
 import type { Member } from "@octopii/core";
 import { nodeOptionNames } from "@octopii/core/internal";
 import type { SeededRandom, World } from "@octopii/testing";
-import type { RaftOracle } from "../oracles/raft-oracle.js";
-import { drawLimits } from "../plan/draw.js";
-import type { ClusterPlan } from "../plan/plan.js";
-import type { NodeSource } from "./service-host.js";
+import type { RaftOracle } from "../oracles/raft-oracle.ts";
+import { drawLimits } from "../plan/draw.ts";
+import type { ClusterPlan } from "../plan/plan.ts";
+import type { NodeSource } from "./service-host.ts";
 import {
   createInitialMembers,
   type GetOptions,
@@ -13,8 +13,8 @@ import {
   type MemberObserver,
   type MemberSetup,
   SimulatedMember,
-} from "./simulated-member.js";
-import type { SimulatedStatus } from "./simulated-node.js";
+} from "./simulated-member.ts";
+import type { SimulatedStatus } from "./simulated-node.ts";
 
 /** The dependencies shared by all machines of a {@link Fleet}. */
 export interface FleetDependencies {

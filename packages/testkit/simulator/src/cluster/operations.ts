@@ -7,20 +7,20 @@ import {
 } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, World } from "@octopii/testing";
-import { formatValue, shorten } from "../linearizability/format-value.js";
+import { formatValue, shorten } from "../linearizability/format-value.ts";
 import {
   createHistoryRecorder,
   type HistoryEvent,
   type HistoryRecorder,
-} from "../linearizability/index.js";
-import { getStack, OracleViolation, runCheck } from "../oracles/violation.js";
-import type { WriteLedger } from "../oracles/write-ledger.js";
-import type { ClusterPlan } from "../plan/plan.js";
-import type { Workload } from "../service/service.js";
-import type { ServiceGuard } from "../service/service-guard.js";
-import { Calls, isDefiniteFailure } from "./calls.js";
-import { type Endpoint, isEndpoint } from "./service-host.js";
-import type { SimulatedMember } from "./simulated-member.js";
+} from "../linearizability/index.ts";
+import { getStack, OracleViolation, runCheck } from "../oracles/violation.ts";
+import type { WriteLedger } from "../oracles/write-ledger.ts";
+import type { ClusterPlan } from "../plan/plan.ts";
+import type { Workload } from "../service/service.ts";
+import type { ServiceGuard } from "../service/service-guard.ts";
+import { Calls, isDefiniteFailure } from "./calls.ts";
+import { type Endpoint, isEndpoint } from "./service-host.ts";
+import type { SimulatedMember } from "./simulated-member.ts";
 
 /** The dependencies of {@link Operations}. */
 export interface OperationDependencies {

@@ -1,19 +1,19 @@
 import { isCoreError } from "@octopii/core";
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { SeededRandom } from "@octopii/testing";
-import type { FaultAtlas } from "../nemesis/fault-atlas.js";
+import type { FaultAtlas } from "../nemesis/fault-atlas.ts";
 import {
   isMembershipChange,
   isRestart,
   type RequestKind,
   type RestartKind,
-} from "../plan/kinds.js";
-import { isKept } from "../plan/plan.js";
-import { type AdminRequest, AdminRequests } from "./admin-requests.js";
-import type { Deployment } from "./deployment.js";
-import type { RunContext } from "./fleet.js";
-import type { SimulatedMember } from "./simulated-member.js";
-import type { ListedMember, SimulatedStatus } from "./simulated-node.js";
+} from "../plan/kinds.ts";
+import { isKept } from "../plan/plan.ts";
+import { type AdminRequest, AdminRequests } from "./admin-requests.ts";
+import type { Deployment } from "./deployment.ts";
+import type { RunContext } from "./fleet.ts";
+import type { SimulatedMember } from "./simulated-member.ts";
+import type { ListedMember, SimulatedStatus } from "./simulated-node.ts";
 
 /** Longer than any call may take on a running node. */
 const deadlineMs = 2_500;

@@ -1,6 +1,6 @@
 import type { SeededRandom } from "@octopii/testing";
-import type { RunContext } from "./fleet.js";
-import type { SimulatedMember } from "./simulated-member.js";
+import type { RunContext } from "./fleet.ts";
+import type { SimulatedMember } from "./simulated-member.ts";
 
 /** One rolling restart. `allButOne` leaves the first node on its old code. */
 export interface Stage<Code> {

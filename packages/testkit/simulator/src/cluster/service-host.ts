@@ -10,8 +10,8 @@ import type { ClientDependencies } from "@octopii/core/client";
 import type { MessageTap } from "@octopii/core/internal";
 import type { Logger, Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, SimulatedProcess } from "@octopii/testing";
-import type { Calls } from "./calls.js";
-import type { SimulatedNode } from "./simulated-node.js";
+import type { Calls } from "./calls.ts";
+import type { SimulatedNode } from "./simulated-node.ts";
 
 /** A node or client of a service that has its own API in place of `propose` and `query`. */
 export interface Endpoint {

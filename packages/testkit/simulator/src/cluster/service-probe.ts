@@ -1,11 +1,11 @@
 import type { Client } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, World } from "@octopii/testing";
-import type { SimulatedService } from "../service/service.js";
-import { type Clients, createRemoteTarget } from "./clients.js";
-import { type Completion, type Operations, show, type Target } from "./operations.js";
-import type { Endpoint } from "./service-host.js";
-import type { SimulatedMember } from "./simulated-member.js";
+import type { SimulatedService } from "../service/service.ts";
+import { type Clients, createRemoteTarget } from "./clients.ts";
+import { type Completion, type Operations, show, type Target } from "./operations.ts";
+import type { Endpoint } from "./service-host.ts";
+import type { SimulatedMember } from "./simulated-member.ts";
 
 /** Mean delay before a retry. */
 const retryMs = 50;

@@ -2,8 +2,8 @@ import { isCoreError } from "@octopii/core";
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import { type IncomingOffer, isLaneError } from "@octopii/shipping-lane";
 import type { SeededRandom } from "@octopii/testing";
-import type { RunContext } from "./fleet.js";
-import type { SimulatedMember } from "./simulated-member.js";
+import type { RunContext } from "./fleet.ts";
+import type { SimulatedMember } from "./simulated-member.ts";
 
 /** Where members store received files. */
 const inboxDirectory = "/inbox";

@@ -1,5 +1,5 @@
 import type { SeededRandom, SimulatedProcess } from "@octopii/testing";
-import type { RunContext } from "./fleet.js";
+import type { RunContext } from "./fleet.ts";
 
 const meanMsBetweenFaults = 500;
 /** Longer than the shortest lease of a job. */

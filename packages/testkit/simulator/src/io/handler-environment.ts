@@ -1,6 +1,6 @@
 import crypto from "node:crypto";
 import type { SeededRandom } from "@octopii/testing";
-import { replace, replaceDate, replaceExports } from "./other-environments.js";
+import { replace, replaceDate, replaceExports } from "./other-environments.ts";
 
 /** The clock and the random numbers that the handlers of a typed machine see in a test. */
 export interface HandlerEnvironment {

@@ -6,11 +6,11 @@ import {
   integer,
   withMethods,
 } from "@octopii/common";
-import { formatCount, formatValue, shorten } from "./format-value.js";
-import { type HistoryEvent, toOperations } from "./history.js";
-import type { HistoryOperation, Model } from "./model.js";
-import { Search } from "./search.js";
-import type { Evidence } from "./stuck-point.js";
+import { formatCount, formatValue, shorten } from "./format-value.ts";
+import { type HistoryEvent, toOperations } from "./history.ts";
+import type { HistoryOperation, Model } from "./model.ts";
+import { Search } from "./search.ts";
+import type { Evidence } from "./stuck-point.ts";
 
 /**
  * Limits of a check. They are needed because the problem is NP-complete (Gibbons and Korach 1997).

@@ -1,5 +1,5 @@
-import type { LinearizedSet } from "./linearized-set.js";
-import type { Model } from "./model.js";
+import type { LinearizedSet } from "./linearized-set.ts";
+import type { Model } from "./model.ts";
 
 const initialCapacity = 1024;
 const empty = -1;

@@ -1,4 +1,4 @@
-import type { HistoryOperation } from "./model.js";
+import type { HistoryOperation } from "./model.ts";
 
 /** Jepsen's event types. `ok`: took effect. `fail`: did not and never will. `info`: unknown. */
 export type EventType = "invoke" | "ok" | "fail" | "info";

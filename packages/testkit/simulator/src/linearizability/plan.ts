@@ -1,5 +1,5 @@
-import type { HistoryOperation, Model } from "./model.js";
-import { none } from "./timeline.js";
+import type { HistoryOperation, Model } from "./model.ts";
+import { none } from "./timeline.ts";
 
 /**
  * A partition prepared for the search, with one slot per operation: first those that returned, then

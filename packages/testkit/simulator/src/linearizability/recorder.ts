@@ -1,6 +1,6 @@
 import { checkArgument, withMethods } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
-import type { EventType, HistoryEvent } from "./history.js";
+import type { EventType, HistoryEvent } from "./history.ts";
 
 /**
  * Records client operations in event loop order. Call `invoke` before sending a request, and record

@@ -1,10 +1,10 @@
 import { refusePromise } from "@octopii/common";
-import { ConfigurationCache } from "./configuration-cache.js";
-import { LinearizedSet } from "./linearized-set.js";
-import type { HistoryOperation, Model } from "./model.js";
-import { type Plan, planSearch } from "./plan.js";
-import { type Evidence, StuckPoint } from "./stuck-point.js";
-import { none, Timeline } from "./timeline.js";
+import { ConfigurationCache } from "./configuration-cache.ts";
+import { LinearizedSet } from "./linearized-set.ts";
+import type { HistoryOperation, Model } from "./model.ts";
+import { type Plan, planSearch } from "./plan.ts";
+import { type Evidence, StuckPoint } from "./stuck-point.ts";
+import { none, Timeline } from "./timeline.ts";
 
 /** The result of searching one partition. */
 export type SearchOutcome<State, Input, Output> =

@@ -1,4 +1,4 @@
-import type { HistoryOperation, Model } from "./model.js";
+import type { HistoryOperation, Model } from "./model.ts";
 
 /** Maximum number of distinct states in a report. */
 const maxStates = 8;

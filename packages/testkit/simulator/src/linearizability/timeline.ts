@@ -1,4 +1,4 @@
-import type { HistoryOperation } from "./model.js";
+import type { HistoryOperation } from "./model.ts";
 
 /** Marks the end of a list. */
 export const none = -1;

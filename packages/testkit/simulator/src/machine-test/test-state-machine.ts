@@ -4,14 +4,14 @@ import { aFunction, checkOptions, getErrorMessage, integer } from "@octopii/comm
 import { isRejection, Rejection, type StateMachine } from "@octopii/core";
 import { listBatchProblems } from "@octopii/core/internal";
 import { createRandom, type SeededRandom } from "@octopii/testing";
-import { differences, withDifference } from "../io/other-environments.js";
+import { differences, withDifference } from "../io/other-environments.ts";
 import {
   type Files,
   readFiles,
   watchFiles,
   withScratchDirectory,
-} from "../io/scratch-directory.js";
-import { type Recording, type StateMachineTestOptions, TestReplica } from "./test-replica.js";
+} from "../io/scratch-directory.ts";
+import { type Recording, type StateMachineTestOptions, TestReplica } from "./test-replica.ts";
 
 /**
  * Tests a state machine against its contract, without a cluster. It may use real files and timers.

@@ -1,9 +1,9 @@
 import type { NodeEvent } from "@octopii/core";
 import type { NetworkFault, SimulatedProcess } from "@octopii/testing";
-import type { RunContext } from "../cluster/fleet.js";
-import { getHost, type SimulatedMember } from "../cluster/simulated-member.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { getCauseCodes, isInjectedDiskError } from "./expected-errors.js";
+import type { RunContext } from "../cluster/fleet.ts";
+import { getHost, type SimulatedMember } from "../cluster/simulated-member.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { getCauseCodes, isInjectedDiskError } from "./expected-errors.ts";
 
 /** How long a checked node may run during the fault phase. */
 const maxRunMs = 1_500;

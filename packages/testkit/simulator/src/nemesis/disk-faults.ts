@@ -1,9 +1,9 @@
 import type { DiskOperation, DiskOptions } from "@octopii/testing";
-import { dataDirectory } from "../cluster/simulated-member.js";
-import type { dataLossFaults as dataLossKinds, diskFaults as kinds } from "../plan/kinds.js";
-import { getHealthyDiskConfig } from "../plan/plan.js";
-import { drawStallMs, type FaultAction, type FaultContext, type Injection } from "./fault.js";
-import { countUsedBytes, restartOnCorruptDisk } from "./lost-disks.js";
+import { dataDirectory } from "../cluster/simulated-member.ts";
+import type { dataLossFaults as dataLossKinds, diskFaults as kinds } from "../plan/kinds.ts";
+import { getHealthyDiskConfig } from "../plan/plan.ts";
+import { drawStallMs, type FaultAction, type FaultContext, type Injection } from "./fault.ts";
+import { countUsedBytes, restartOnCorruptDisk } from "./lost-disks.ts";
 
 const failing: readonly DiskOperation[] = [
   "open",

@@ -1,4 +1,4 @@
-import type { SimulatedMember } from "../cluster/simulated-member.js";
+import type { SimulatedMember } from "../cluster/simulated-member.ts";
 
 /** Maximum depth of an error's `cause` chain to inspect. */
 const maxCauses = 8;

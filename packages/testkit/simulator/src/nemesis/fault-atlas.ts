@@ -1,5 +1,5 @@
-import type { Fleet } from "../cluster/fleet.js";
-import type { SimulatedMember } from "../cluster/simulated-member.js";
+import type { Fleet } from "../cluster/fleet.ts";
+import type { SimulatedMember } from "../cluster/simulated-member.ts";
 
 /**
  * Tracks the members whose logs are lost or corrupt. It limits them to a minority of the initial

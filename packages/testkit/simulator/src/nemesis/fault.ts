@@ -1,9 +1,9 @@
 import type { NodeEvent } from "@octopii/core";
 import type { NetworkFault, SeededRandom } from "@octopii/testing";
-import type { RunContext } from "../cluster/fleet.js";
-import type { SimulatedMember } from "../cluster/simulated-member.js";
-import type { BadDiskChecks } from "./bad-disk-checks.js";
-import type { FaultAtlas } from "./fault-atlas.js";
+import type { RunContext } from "../cluster/fleet.ts";
+import type { SimulatedMember } from "../cluster/simulated-member.ts";
+import type { BadDiskChecks } from "./bad-disk-checks.ts";
+import type { FaultAtlas } from "./fault-atlas.ts";
 
 /**
  * An event that a fault can wait for. At `restore`, a snapshot has replaced the log in memory only.

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import type { DiskImage } from "@octopii/testing";
-import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
-import type { BadDiskCheck, Verdict } from "./bad-disk-checks.js";
-import { getCauseCodes, isExpectedError } from "./expected-errors.js";
-import type { FaultContext, Injection } from "./fault.js";
+import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.ts";
+import type { BadDiskCheck, Verdict } from "./bad-disk-checks.ts";
+import { getCauseCodes, isExpectedError } from "./expected-errors.ts";
+import type { FaultContext, Injection } from "./fault.ts";
 
 const logMissing = "OCTOPII_RAFT_SERVER_LOG_MISSING";
 /**

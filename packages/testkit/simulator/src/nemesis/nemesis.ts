@@ -1,20 +1,20 @@
 import type { NodeEvent } from "@octopii/core";
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { NetworkFault, SeededRandom } from "@octopii/testing";
-import type { RunContext } from "../cluster/fleet.js";
-import type { SimulatedMember } from "../cluster/simulated-member.js";
-import type { FaultKind } from "../plan/kinds.js";
-import { getHealthyDiskConfig, isKept } from "../plan/plan.js";
-import { BadDiskChecks } from "./bad-disk-checks.js";
-import { dataLossFaults, diskFaults, storeFaults } from "./disk-faults.js";
-import type { FaultAction, FaultContext, Trigger, TriggerHandler } from "./fault.js";
-import { FaultAtlas } from "./fault-atlas.js";
-import { networkFaults } from "./network-faults.js";
-import { operatorFaults } from "./operator-faults.js";
-import { clockFaults, processFaults } from "./process-faults.js";
-import { repairableFaults } from "./repairable-faults.js";
-import { serverFaults } from "./server-faults.js";
-import { targetedFaults } from "./targeted-faults.js";
+import type { RunContext } from "../cluster/fleet.ts";
+import type { SimulatedMember } from "../cluster/simulated-member.ts";
+import type { FaultKind } from "../plan/kinds.ts";
+import { getHealthyDiskConfig, isKept } from "../plan/plan.ts";
+import { BadDiskChecks } from "./bad-disk-checks.ts";
+import { dataLossFaults, diskFaults, storeFaults } from "./disk-faults.ts";
+import type { FaultAction, FaultContext, Trigger, TriggerHandler } from "./fault.ts";
+import { FaultAtlas } from "./fault-atlas.ts";
+import { networkFaults } from "./network-faults.ts";
+import { operatorFaults } from "./operator-faults.ts";
+import { clockFaults, processFaults } from "./process-faults.ts";
+import { repairableFaults } from "./repairable-faults.ts";
+import { serverFaults } from "./server-faults.ts";
+import { targetedFaults } from "./targeted-faults.ts";
 
 /** The implementation of each kind of fault. */
 const catalogue: Readonly<Record<FaultKind, FaultAction>> = {

@@ -1,7 +1,7 @@
 import type { LinkOptions, NetworkFault } from "@octopii/testing";
-import { getClientHost } from "../cluster/clients.js";
-import type { networkFaults as kinds, protocolFaults } from "../plan/kinds.js";
-import type { FaultAction, FaultContext, Injection } from "./fault.js";
+import { getClientHost } from "../cluster/clients.ts";
+import type { networkFaults as kinds, protocolFaults } from "../plan/kinds.ts";
+import type { FaultAction, FaultContext, Injection } from "./fault.ts";
 
 /** Packet size limits of `mtuBlackhole`. Heartbeats, votes and single small entries still fit. */
 const mtuBytes = [700, 1_500] as const;

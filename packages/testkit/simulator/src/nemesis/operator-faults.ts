@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
 import type { DiskImage } from "@octopii/testing";
-import { identityPath, type SimulatedMember } from "../cluster/simulated-member.js";
-import type { operatorFaults as kinds } from "../plan/kinds.js";
-import { getCauseCodes, isExpectedError, isInjectedDiskError } from "./expected-errors.js";
-import type { FaultAction, FaultContext, Injection } from "./fault.js";
-import { createStaleBackupCheck } from "./lost-disks.js";
+import { identityPath, type SimulatedMember } from "../cluster/simulated-member.ts";
+import type { operatorFaults as kinds } from "../plan/kinds.ts";
+import { getCauseCodes, isExpectedError, isInjectedDiskError } from "./expected-errors.ts";
+import type { FaultAction, FaultContext, Injection } from "./fault.ts";
+import { createStaleBackupCheck } from "./lost-disks.ts";
 
 /** How long a node may take to reject a disk. Generous, because disks may be slow. */
 const rejectionTimeoutMs = 2_000;

@@ -1,16 +1,16 @@
-import type { SimulatedMember } from "../cluster/simulated-member.js";
+import type { SimulatedMember } from "../cluster/simulated-member.ts";
 import {
   type clockFaults as clockKinds,
   isMembershipChange,
   type processFaults as kinds,
-} from "../plan/kinds.js";
+} from "../plan/kinds.ts";
 import {
   drawStallMs,
   type FaultAction,
   type FaultContext,
   type Injection,
   type Trigger,
-} from "./fault.js";
+} from "./fault.ts";
 
 /** Mean extra delay before a dead process restarts. */
 const restartMs = 20;

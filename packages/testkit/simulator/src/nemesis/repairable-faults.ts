@@ -1,11 +1,11 @@
 import { isCoreError, type NodeEvent } from "@octopii/core";
 import type { Message } from "@octopii/raft";
 import type { DiskImage, SeededRandom } from "@octopii/testing";
-import type { SimulatedMember } from "../cluster/simulated-member.js";
-import type { repairableFaults as kinds } from "../plan/kinds.js";
-import { fenceOff } from "./bad-disk-checks.js";
-import type { FaultAction, FaultContext, Injection } from "./fault.js";
-import { countUsedBytes, isInLog } from "./lost-disks.js";
+import type { SimulatedMember } from "../cluster/simulated-member.ts";
+import type { repairableFaults as kinds } from "../plan/kinds.ts";
+import { fenceOff } from "./bad-disk-checks.ts";
+import type { FaultAction, FaultContext, Injection } from "./fault.ts";
+import { countUsedBytes, isInLog } from "./lost-disks.ts";
 
 /** How long a member may take to report its loss before it is taken out of the cluster. */
 const detectionLimitMs = 3_000;

@@ -1,6 +1,6 @@
-import type { SimulatedMember } from "../cluster/simulated-member.js";
-import type { serverFaults as kinds } from "../plan/kinds.js";
-import type { FaultAction, FaultContext, Injection } from "./fault.js";
+import type { SimulatedMember } from "../cluster/simulated-member.ts";
+import type { serverFaults as kinds } from "../plan/kinds.ts";
+import type { FaultAction, FaultContext, Injection } from "./fault.ts";
 
 /** Faults that call the `RaftNode` of a standalone server. */
 export const serverFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {

@@ -1,10 +1,10 @@
 import { isCoreError } from "@octopii/core";
-import { getClientHost } from "../cluster/clients.js";
-import type { SimulatedMember } from "../cluster/simulated-member.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { getStack } from "../oracles/violation.js";
-import type { targetedFaults as kinds } from "../plan/kinds.js";
-import type { FaultAction, FaultContext, Injection } from "./fault.js";
+import { getClientHost } from "../cluster/clients.ts";
+import type { SimulatedMember } from "../cluster/simulated-member.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { getStack } from "../oracles/violation.ts";
+import type { targetedFaults as kinds } from "../plan/kinds.ts";
+import type { FaultAction, FaultContext, Injection } from "./fault.ts";
 
 /** Enough time to elect a new leader, if that is possible. */
 const electionWindowMs = 1_000;

@@ -1,11 +1,11 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { HardState, Index, TermRun, TraceEvent } from "@octopii/raft";
-import type { Elections } from "./elections.js";
-import type { GroupHistory } from "./group-history.js";
-import { ObservedLog } from "./observed-log.js";
-import { hasStored, type ObservedReplica } from "./observed-replica.js";
-import { isQuorum } from "./quorum.js";
-import { OracleViolation } from "./violation.js";
+import type { Elections } from "./elections.ts";
+import type { GroupHistory } from "./group-history.ts";
+import { ObservedLog } from "./observed-log.ts";
+import { hasStored, type ObservedReplica } from "./observed-replica.ts";
+import { isQuorum } from "./quorum.ts";
+import { OracleViolation } from "./violation.ts";
 
 /**
  * Checks the state that a node recovered from disk, and returns its new observed state. The log may

@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
-import { shorten } from "../linearizability/format-value.js";
-import { OracleViolation } from "./violation.js";
+import { shorten } from "../linearizability/format-value.ts";
+import { OracleViolation } from "./violation.ts";
 
 /** Counts for all proposals of one byte string. */
 interface Tally {

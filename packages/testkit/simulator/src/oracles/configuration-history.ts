@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, Index } from "@octopii/raft";
-import { OracleViolation } from "./violation.js";
+import { OracleViolation } from "./violation.ts";
 
 /** A configuration and the index at which it took effect. */
 export interface ActiveConfiguration {

@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Entry, Index, Term } from "@octopii/raft";
-import { type DiskInspector, entryRecord, voteRecord } from "./disk-inspector.js";
-import type { ObservedReplica } from "./observed-replica.js";
-import { isQuorum } from "./quorum.js";
-import { OracleViolation } from "./violation.js";
+import { type DiskInspector, entryRecord, voteRecord } from "./disk-inspector.ts";
+import type { ObservedReplica } from "./observed-replica.ts";
+import { isQuorum } from "./quorum.ts";
+import { OracleViolation } from "./violation.ts";
 
 /**
  * Only every eighth applied entry is looked up on disk. The search is expensive, and a node that

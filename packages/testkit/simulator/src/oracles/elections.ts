@@ -1,10 +1,10 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, Role, Term, TraceEvent } from "@octopii/raft";
-import { show } from "./configuration-history.js";
-import type { GroupHistory } from "./group-history.js";
-import type { ObservedReplica } from "./observed-replica.js";
-import { isQuorum } from "./quorum.js";
-import { OracleViolation } from "./violation.js";
+import { show } from "./configuration-history.ts";
+import type { GroupHistory } from "./group-history.ts";
+import type { ObservedReplica } from "./observed-replica.ts";
+import { isQuorum } from "./quorum.ts";
+import { OracleViolation } from "./violation.ts";
 
 type VoteEvent = TraceEvent & { readonly type: "vote" };
 

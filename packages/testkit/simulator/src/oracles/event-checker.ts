@@ -1,7 +1,7 @@
 import type { NodeEvent, NodeEvents } from "@octopii/core";
 import type { NodeId, Scheduler } from "@octopii/interfaces";
-import type { SimulatedNode, SimulatedStatus } from "../cluster/simulated-node.js";
-import { OracleViolation } from "./violation.js";
+import type { SimulatedNode, SimulatedStatus } from "../cluster/simulated-node.ts";
+import { OracleViolation } from "./violation.ts";
 
 /** Core emits an event a turn after the change, so a difference counts only if it lasts. */
 const maxLagTurns = 4;

@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, Entry, Index, SnapshotMetadata, Term } from "@octopii/raft";
-import { ConfigurationHistory, isSame, show } from "./configuration-history.js";
-import { chainHash } from "./entry-hash.js";
-import type { LogBase } from "./observed-log.js";
-import { OracleViolation } from "./violation.js";
+import { ConfigurationHistory, isSame, show } from "./configuration-history.ts";
+import { chainHash } from "./entry-hash.ts";
+import type { LogBase } from "./observed-log.ts";
+import { OracleViolation } from "./violation.ts";
 
 /** A commit by a leader. */
 export interface CountedCommit {

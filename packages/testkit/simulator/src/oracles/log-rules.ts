@@ -1,10 +1,10 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, Entry, Index } from "@octopii/raft";
-import type { Elections } from "./elections.js";
-import type { GroupHistory } from "./group-history.js";
-import { hasStored, type ObservedReplica } from "./observed-replica.js";
-import { isQuorum } from "./quorum.js";
-import { OracleViolation } from "./violation.js";
+import type { Elections } from "./elections.ts";
+import type { GroupHistory } from "./group-history.ts";
+import { hasStored, type ObservedReplica } from "./observed-replica.ts";
+import { isQuorum } from "./quorum.ts";
+import { OracleViolation } from "./violation.ts";
 
 /** Checks how a replica appends, truncates, commits and applies entries. Source: Raft figure 3. */
 export class LogRules {

@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index, Role, Term } from "@octopii/raft";
-import type { ActiveConfiguration } from "./configuration-history.js";
-import type { ObservedLog } from "./observed-log.js";
+import type { ActiveConfiguration } from "./configuration-history.ts";
+import type { ObservedLog } from "./observed-log.ts";
 
 /** A replica's state since its last restart, reconstructed from its events. */
 export interface ObservedReplica {

@@ -1,21 +1,21 @@
 import type { NodeEvent } from "@octopii/core";
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, Entry, Index, Message, Term, TraceEvent } from "@octopii/raft";
-import { checkRestart } from "./check-restart.js";
-import type { ActiveConfiguration } from "./configuration-history.js";
-import type { DiskInspector } from "./disk-inspector.js";
-import { DurabilityChecker } from "./durability-checker.js";
-import { Elections } from "./elections.js";
-import { GroupHistory } from "./group-history.js";
-import { LogRules } from "./log-rules.js";
-import type { ObservedReplica } from "./observed-replica.js";
-import { ReadRounds } from "./read-rounds.js";
-import { RecoveryRules } from "./recovery-rules.js";
-import { SentMessageChecker } from "./sent-message-checker.js";
-import { SnapshotRules } from "./snapshot-rules.js";
-import { StorageIdHistory } from "./storage-id-history.js";
-import { checkStoredLog, type StoredEntries } from "./stored-log-rules.js";
-import { OracleViolation } from "./violation.js";
+import { checkRestart } from "./check-restart.ts";
+import type { ActiveConfiguration } from "./configuration-history.ts";
+import type { DiskInspector } from "./disk-inspector.ts";
+import { DurabilityChecker } from "./durability-checker.ts";
+import { Elections } from "./elections.ts";
+import { GroupHistory } from "./group-history.ts";
+import { LogRules } from "./log-rules.ts";
+import type { ObservedReplica } from "./observed-replica.ts";
+import { ReadRounds } from "./read-rounds.ts";
+import { RecoveryRules } from "./recovery-rules.ts";
+import { SentMessageChecker } from "./sent-message-checker.ts";
+import { SnapshotRules } from "./snapshot-rules.ts";
+import { StorageIdHistory } from "./storage-id-history.ts";
+import { checkStoredLog, type StoredEntries } from "./stored-log-rules.ts";
+import { OracleViolation } from "./violation.ts";
 
 type EventOfType<Type extends TraceEvent["type"]> = TraceEvent & { readonly type: Type };
 

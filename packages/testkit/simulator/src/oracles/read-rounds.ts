@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index, Message, Term } from "@octopii/raft";
-import type { ConfigurationHistory } from "./configuration-history.js";
-import type { ObservedReplica } from "./observed-replica.js";
-import { isQuorum } from "./quorum.js";
-import { OracleViolation } from "./violation.js";
+import type { ConfigurationHistory } from "./configuration-history.ts";
+import type { ObservedReplica } from "./observed-replica.ts";
+import { isQuorum } from "./quorum.ts";
+import { OracleViolation } from "./violation.ts";
 
 interface ForwardedRead {
   /** The last round that the leader had begun when the follower sent the read. */

@@ -1,10 +1,10 @@
 import type { NodeEvent } from "@octopii/core";
 import type { NodeId } from "@octopii/interfaces";
 import type { Index, Message, Term } from "@octopii/raft";
-import type { GroupHistory } from "./group-history.js";
-import type { ObservedReplica } from "./observed-replica.js";
-import { isQuorum } from "./quorum.js";
-import { OracleViolation } from "./violation.js";
+import type { GroupHistory } from "./group-history.ts";
+import type { ObservedReplica } from "./observed-replica.ts";
+import { isQuorum } from "./quorum.ts";
+import { OracleViolation } from "./violation.ts";
 
 /** A few heartbeats from before the last acknowledgement may still be on their way. */
 const maxUnawareResponses = 8;

@@ -1,8 +1,8 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Entry, HardState, Index, Message, Term } from "@octopii/raft";
-import { type DiskInspector, entryRecord, voteRecord } from "./disk-inspector.js";
-import type { ObservedReplica } from "./observed-replica.js";
-import { OracleViolation } from "./violation.js";
+import { type DiskInspector, entryRecord, voteRecord } from "./disk-inspector.ts";
+import type { ObservedReplica } from "./observed-replica.ts";
+import { OracleViolation } from "./violation.ts";
 
 /**
  * Checks each vote and acknowledgement when it is sent, whether or not a quorum needs it

@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import { OracleViolation } from "./violation.js";
+import { OracleViolation } from "./violation.ts";
 
 /**
  * Checks that two clusters never acknowledge writes. Only a leader acknowledges a write, so the

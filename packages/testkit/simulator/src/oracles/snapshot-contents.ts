@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
-import { OracleViolation } from "./violation.js";
+import { OracleViolation } from "./violation.ts";
 
 /** Number of recent snapshots to keep checksums for. */
 const maxRemembered = 100;

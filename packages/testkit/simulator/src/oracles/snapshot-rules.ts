@@ -1,7 +1,7 @@
 import type { Index, SnapshotMetadata, TraceEvent } from "@octopii/raft";
-import type { GroupHistory } from "./group-history.js";
-import type { ObservedReplica } from "./observed-replica.js";
-import { OracleViolation } from "./violation.js";
+import type { GroupHistory } from "./group-history.ts";
+import type { ObservedReplica } from "./observed-replica.ts";
+import { OracleViolation } from "./violation.ts";
 
 type Phase = (TraceEvent & { readonly type: "snapshot" })["phase"];
 

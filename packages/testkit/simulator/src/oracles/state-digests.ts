@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
-import { describeDifference } from "./describe-difference.js";
-import { OracleViolation } from "./violation.js";
+import { describeDifference } from "./describe-difference.ts";
+import { OracleViolation } from "./violation.ts";
 
 /** Number of recent indexes to keep digests for. Older snapshots are not checked. */
 const maxRemembered = 500;

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, Index } from "@octopii/raft";
-import { OracleViolation } from "./violation.js";
+import { OracleViolation } from "./violation.ts";
 
 type StorageIds = Readonly<Record<NodeId, number>>;
 

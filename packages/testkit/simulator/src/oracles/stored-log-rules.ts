@@ -1,8 +1,8 @@
 import type { Entry, Index } from "@octopii/raft";
-import { chainHash } from "./entry-hash.js";
-import type { GroupHistory } from "./group-history.js";
-import type { ObservedReplica } from "./observed-replica.js";
-import { OracleViolation } from "./violation.js";
+import { chainHash } from "./entry-hash.ts";
+import type { GroupHistory } from "./group-history.ts";
+import type { ObservedReplica } from "./observed-replica.ts";
+import { OracleViolation } from "./violation.ts";
 
 /** The entries read from a log's files. */
 export interface StoredEntries {

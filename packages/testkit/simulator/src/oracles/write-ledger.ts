@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Entry, Index } from "@octopii/raft";
-import { OracleViolation } from "./violation.js";
+import { OracleViolation } from "./violation.ts";
 
 /** The writes that one member has applied since its restart. */
 interface MemberWrites {

@@ -1,8 +1,8 @@
 import { createRandom, type SeededRandom } from "@octopii/testing";
-import { causesDataLoss, filterCompatibleChanges } from "./kinds.js";
-import { applyOverrides, leaseSkew } from "./overrides.js";
-import type { ClusterPlan, KeptSteps, PlanTuning } from "./plan.js";
-import type { Profile } from "./profile.js";
+import { causesDataLoss, filterCompatibleChanges } from "./kinds.ts";
+import { applyOverrides, leaseSkew } from "./overrides.ts";
+import type { ClusterPlan, KeptSteps, PlanTuning } from "./plan.ts";
+import type { Profile } from "./profile.ts";
 
 /**
  * Tick settings with an election timeout of 200 to 240 ms, so that a run has many elections. Most

@@ -8,8 +8,8 @@ import {
   restartKinds,
   serverFaults,
   storeFaults,
-} from "./kinds.js";
-import { type ClusterPlan, type KeptSteps, noBackgroundFaults, type PlanTuning } from "./plan.js";
+} from "./kinds.ts";
+import { type ClusterPlan, type KeptSteps, noBackgroundFaults, type PlanTuning } from "./plan.ts";
 
 /** Larger clusters test nothing new. */
 const maxNodes = 9;

@@ -1,7 +1,7 @@
 import type { NodeOptions } from "@octopii/core";
 import type { NodeTuning } from "@octopii/core/internal";
 import { type DiskConfig, diskDefaults } from "@octopii/testing";
-import type { ChangeKind, FaultKind } from "./kinds.js";
+import type { ChangeKind, FaultKind } from "./kinds.ts";
 
 /** The node options that a plan can set, and two of Raft's internal limits. */
 export type PlanTuning = Pick<

@@ -5,8 +5,8 @@ import {
   type FaultKind,
   faultKinds,
   storeFaults,
-} from "./kinds.js";
-import type { ClusterPlan, PlanTuning } from "./plan.js";
+} from "./kinds.ts";
+import type { ClusterPlan, PlanTuning } from "./plan.ts";
 
 /** The ranges from which a seed draws its plan. */
 export interface Profile {

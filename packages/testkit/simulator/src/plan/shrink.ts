@@ -1,5 +1,5 @@
-import type { ClusterRunResult, RunFailure } from "../run/options.js";
-import type { ClusterPlan, KeptSteps } from "./plan.js";
+import type { ClusterRunResult, RunFailure } from "../run/options.ts";
+import type { ClusterPlan, KeptSteps } from "./plan.ts";
 
 /** The parts of a run's result that shrinking needs. */
 export type ShrinkTrial = Pick<

@@ -1,9 +1,9 @@
 import type { DiskImage, SeededRandom, World } from "@octopii/testing";
 import { isWalrusError, openWalrus } from "@octopii/walrus";
-import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
-import { chainHash } from "../oracles/entry-hash.js";
-import { OracleViolation } from "../oracles/violation.js";
-import { readStoredLog, type StoredLog, startReaderProcess } from "./stored-logs.js";
+import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.ts";
+import { chainHash } from "../oracles/entry-hash.ts";
+import { OracleViolation } from "../oracles/violation.ts";
+import { readStoredLog, type StoredLog, startReaderProcess } from "./stored-logs.ts";
 
 /** Number of bits to flip, one at a time. */
 const flips = 3;

@@ -2,34 +2,34 @@ import { isCoreError } from "@octopii/core";
 import type { Configuration } from "@octopii/raft";
 import { createSimulation, isTestingError, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
-import { Clients } from "../cluster/clients.js";
-import { Deployment } from "../cluster/deployment.js";
-import { Fleet } from "../cluster/fleet.js";
-import { Operations } from "../cluster/operations.js";
-import { Operator } from "../cluster/operator.js";
-import { Shipments } from "../cluster/shipments.js";
+import { Clients } from "../cluster/clients.ts";
+import { Deployment } from "../cluster/deployment.ts";
+import { Fleet } from "../cluster/fleet.ts";
+import { Operations } from "../cluster/operations.ts";
+import { Operator } from "../cluster/operator.ts";
+import { Shipments } from "../cluster/shipments.ts";
 import {
   createInitialMembers,
   type GetOptions,
   type SimulatedMember,
-} from "../cluster/simulated-member.js";
-import { type RunListener, runWithListener, setCurrentRun } from "../io/current-run.js";
-import { checkEvents } from "../linearizability/index.js";
-import { Nemesis } from "../nemesis/nemesis.js";
-import { show } from "../oracles/configuration-history.js";
-import { RaftOracle } from "../oracles/raft-oracle.js";
-import { getStack, OracleViolation, toViolation } from "../oracles/violation.js";
-import { WriteLedger } from "../oracles/write-ledger.js";
-import { type ClusterPlan, getHealthyDiskConfig } from "../plan/plan.js";
-import { swarmProfile } from "../plan/profile.js";
-import type { SimulatedService } from "../service/service.js";
-import { ServiceGuard } from "../service/service-guard.js";
-import { describeMember } from "./convergence.js";
-import { createMemberObserver } from "./member-observer.js";
-import type { ClusterRunOptions, ClusterRunResult } from "./options.js";
-import { RecoveryPhase } from "./recovery-phase.js";
-import { holdsRecord } from "./stored-logs.js";
-import { Tracer } from "./tracer.js";
+} from "../cluster/simulated-member.ts";
+import { type RunListener, runWithListener, setCurrentRun } from "../io/current-run.ts";
+import { checkEvents } from "../linearizability/index.ts";
+import { Nemesis } from "../nemesis/nemesis.ts";
+import { show } from "../oracles/configuration-history.ts";
+import { RaftOracle } from "../oracles/raft-oracle.ts";
+import { getStack, OracleViolation, toViolation } from "../oracles/violation.ts";
+import { WriteLedger } from "../oracles/write-ledger.ts";
+import { type ClusterPlan, getHealthyDiskConfig } from "../plan/plan.ts";
+import { swarmProfile } from "../plan/profile.ts";
+import type { SimulatedService } from "../service/service.ts";
+import { ServiceGuard } from "../service/service-guard.ts";
+import { describeMember } from "./convergence.ts";
+import { createMemberObserver } from "./member-observer.ts";
+import type { ClusterRunOptions, ClusterRunResult } from "./options.ts";
+import { RecoveryPhase } from "./recovery-phase.ts";
+import { holdsRecord } from "./stored-logs.ts";
+import { Tracer } from "./tracer.ts";
 
 /**
  * The fault phase ends after this much virtual time, even if operations remain. The larger of the

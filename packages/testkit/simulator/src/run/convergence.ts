@@ -1,9 +1,9 @@
 import { type Configuration, listMembers } from "@octopii/raft";
-import type { Fleet } from "../cluster/fleet.js";
-import type { SimulatedMember } from "../cluster/simulated-member.js";
-import type { ListedMember, SimulatedStatus } from "../cluster/simulated-node.js";
-import { isEqual } from "../oracles/configuration-history.js";
-import type { RaftOracle } from "../oracles/raft-oracle.js";
+import type { Fleet } from "../cluster/fleet.ts";
+import type { SimulatedMember } from "../cluster/simulated-member.ts";
+import type { ListedMember, SimulatedStatus } from "../cluster/simulated-node.ts";
+import { isEqual } from "../oracles/configuration-history.ts";
+import type { RaftOracle } from "../oracles/raft-oracle.ts";
 
 /**
  * Returns the members of the latest configuration that still have their logs, and starts any that

@@ -1,7 +1,7 @@
 import type { SeededRandom, World } from "@octopii/testing";
-import type { Fleet } from "../cluster/fleet.js";
-import type { SimulatedMember } from "../cluster/simulated-member.js";
-import type { RaftOracle } from "../oracles/raft-oracle.js";
+import type { Fleet } from "../cluster/fleet.ts";
+import type { SimulatedMember } from "../cluster/simulated-member.ts";
+import type { RaftOracle } from "../oracles/raft-oracle.ts";
 
 /** A subset of the members that contains a quorum and must make progress without the others. */
 export interface LivenessCore {

@@ -1,18 +1,18 @@
 import { describeCause } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
-import type { Deployment } from "../cluster/deployment.js";
-import type { Fleet } from "../cluster/fleet.js";
-import type { MemberObserver, SimulatedMember } from "../cluster/simulated-member.js";
-import { isExpectedError } from "../nemesis/expected-errors.js";
-import { SingleCluster } from "../oracles/single-cluster.js";
-import { SnapshotContents } from "../oracles/snapshot-contents.js";
-import { StateDigests } from "../oracles/state-digests.js";
-import { type OracleViolation, runCheck } from "../oracles/violation.js";
-import type { WriteLedger } from "../oracles/write-ledger.js";
-import type { ServiceGuard } from "../service/service-guard.js";
-import { getEventMark } from "./marks.js";
-import type { RecoveryDependencies } from "./recovery-phase.js";
-import type { Tracer } from "./tracer.js";
+import type { Deployment } from "../cluster/deployment.ts";
+import type { Fleet } from "../cluster/fleet.ts";
+import type { MemberObserver, SimulatedMember } from "../cluster/simulated-member.ts";
+import { isExpectedError } from "../nemesis/expected-errors.ts";
+import { SingleCluster } from "../oracles/single-cluster.ts";
+import { SnapshotContents } from "../oracles/snapshot-contents.ts";
+import { StateDigests } from "../oracles/state-digests.ts";
+import { type OracleViolation, runCheck } from "../oracles/violation.ts";
+import type { WriteLedger } from "../oracles/write-ledger.ts";
+import type { ServiceGuard } from "../service/service-guard.ts";
+import { getEventMark } from "./marks.ts";
+import type { RecoveryDependencies } from "./recovery-phase.ts";
+import type { Tracer } from "./tracer.ts";
 
 /**
  * The dependencies of {@link createMemberObserver}. The fleet is constructed with the observer, so

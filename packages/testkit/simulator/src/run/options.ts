@@ -1,7 +1,7 @@
-import { formatCount } from "../linearizability/format-value.js";
-import type { HistoryEvent } from "../linearizability/index.js";
-import type { ClusterPlan } from "../plan/plan.js";
-import type { RunRecord } from "./tracer.js";
+import { formatCount } from "../linearizability/format-value.ts";
+import type { HistoryEvent } from "../linearizability/index.ts";
+import type { ClusterPlan } from "../plan/plan.ts";
+import type { RunRecord } from "./tracer.ts";
 
 /** Options of one run. The seed determines everything that is not specified. */
 export interface ClusterRunOptions {

@@ -1,19 +1,19 @@
 import { listMembers } from "@octopii/raft";
 import type { World } from "@octopii/testing";
-import type { RunContext } from "../cluster/fleet.js";
-import { type ProbeDependencies, ServiceProbe } from "../cluster/service-probe.js";
-import type { Shipments } from "../cluster/shipments.js";
-import type { SimulatedMember } from "../cluster/simulated-member.js";
-import { isExpectedError } from "../nemesis/expected-errors.js";
-import type { Nemesis } from "../nemesis/nemesis.js";
-import { describeDifference } from "../oracles/describe-difference.js";
-import { getStack, OracleViolation } from "../oracles/violation.js";
-import type { WriteLedger } from "../oracles/write-ledger.js";
-import type { SideTask } from "../service/service.js";
-import { checkBitRot } from "./check-bit-rot.js";
-import { ensureRunning, finalMembers, hasConverged } from "./convergence.js";
-import { drawCore, type LivenessCore } from "./liveness-core.js";
-import { readStoredLog, type StoredLog } from "./stored-logs.js";
+import type { RunContext } from "../cluster/fleet.ts";
+import { type ProbeDependencies, ServiceProbe } from "../cluster/service-probe.ts";
+import type { Shipments } from "../cluster/shipments.ts";
+import type { SimulatedMember } from "../cluster/simulated-member.ts";
+import { isExpectedError } from "../nemesis/expected-errors.ts";
+import type { Nemesis } from "../nemesis/nemesis.ts";
+import { describeDifference } from "../oracles/describe-difference.ts";
+import { getStack, OracleViolation } from "../oracles/violation.ts";
+import type { WriteLedger } from "../oracles/write-ledger.ts";
+import type { SideTask } from "../service/service.ts";
+import { checkBitRot } from "./check-bit-rot.ts";
+import { ensureRunning, finalMembers, hasConverged } from "./convergence.ts";
+import { drawCore, type LivenessCore } from "./liveness-core.ts";
+import { readStoredLog, type StoredLog } from "./stored-logs.ts";
 
 /** Virtual time allowed for a healed cluster to converge, and again for it to serve clients. */
 const convergenceLimitMs = 60_000;

@@ -3,8 +3,8 @@ import type { Entry, HardState, Index } from "@octopii/raft";
 import { WalLogStorage } from "@octopii/raft-server";
 import type { SimulatedDisk, SimulatedProcess, World } from "@octopii/testing";
 import { isWalrusError, openWalrus } from "@octopii/walrus";
-import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
-import { writeNumber } from "../oracles/disk-inspector.js";
+import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.ts";
+import { writeNumber } from "../oracles/disk-inspector.ts";
 
 /** The ID of the only Raft group. */
 const group = 0;

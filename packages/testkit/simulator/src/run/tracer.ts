@@ -1,9 +1,9 @@
 import type { AppendEntries, Message } from "@octopii/raft";
 import type { TraceRecord } from "@octopii/testing";
-import { show, type Target } from "../cluster/operations.js";
-import { shorten } from "../linearizability/format-value.js";
-import type { HistoryEvent } from "../linearizability/index.js";
-import type { Workload } from "../service/service.js";
+import { show, type Target } from "../cluster/operations.ts";
+import { shorten } from "../linearizability/format-value.ts";
+import type { HistoryEvent } from "../linearizability/index.ts";
+import type { Workload } from "../service/service.ts";
 
 /** One record of a run's trace. */
 export interface RunRecord extends TraceRecord {

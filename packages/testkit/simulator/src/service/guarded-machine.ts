@@ -6,7 +6,7 @@ import {
   type StateMachine,
 } from "@octopii/core";
 import { type EmbeddedStateMachine, executorKey, getExecutorHooks } from "@octopii/core/internal";
-import { quoteBytes } from "../oracles/command-ledger.js";
+import { quoteBytes } from "../oracles/command-ledger.ts";
 
 /** Observes the calls to one state machine. */
 export interface MachineObserver {

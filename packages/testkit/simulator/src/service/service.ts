@@ -1,12 +1,12 @@
 import type { ApplyContext, Consistency, Rejection, Replicated, StateMachine } from "@octopii/core";
 import type { Entry } from "@octopii/raft";
 import type { SeededRandom, SimulatedProcess } from "@octopii/testing";
-import type { RunContext } from "../cluster/fleet.js";
-import type { Rollout } from "../cluster/rollout.js";
-import type { NodeSource } from "../cluster/service-host.js";
-import type { ClientHandlers, GetOptions, SimulatedMember } from "../cluster/simulated-member.js";
-import type { Model } from "../linearizability/index.js";
-import type { ServiceGuard } from "./service-guard.js";
+import type { RunContext } from "../cluster/fleet.ts";
+import type { Rollout } from "../cluster/rollout.ts";
+import type { NodeSource } from "../cluster/service-host.ts";
+import type { ClientHandlers, GetOptions, SimulatedMember } from "../cluster/simulated-member.ts";
+import type { Model } from "../linearizability/index.ts";
+import type { ServiceGuard } from "./service-guard.ts";
 
 /** The argument of {@link Workload.next}. */
 export interface GeneratorContext {

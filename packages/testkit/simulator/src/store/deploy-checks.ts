@@ -1,6 +1,6 @@
 import type { EngineReader, StoreDefinition } from "@octopii/store";
-import { OracleViolation } from "../oracles/violation.js";
-import { isSameIndex, readIndexes, readJobs, type StoredIndex } from "./stored-rows.js";
+import { OracleViolation } from "../oracles/violation.ts";
+import { isSameIndex, readIndexes, readJobs, type StoredIndex } from "./stored-rows.ts";
 
 /** Whether any of the definitions declares the index. */
 export const isDeclared = (index: StoredIndex, definitions: readonly StoreDefinition[]): boolean =>

@@ -1,10 +1,10 @@
 import { isObject, objectOrEmpty } from "@octopii/common";
 import type { EngineReader, Key, StoreDefinition } from "@octopii/store";
 import { checkPendingWork } from "@octopii/store/admin";
-import { formatValue } from "../linearizability/format-value.js";
-import { OracleViolation } from "../oracles/violation.js";
-import { describeIndex } from "./deploy-checks.js";
-import { readIndexes, readJobs, readRows } from "./stored-rows.js";
+import { formatValue } from "../linearizability/format-value.ts";
+import { OracleViolation } from "../oracles/violation.ts";
+import { describeIndex } from "./deploy-checks.ts";
+import { readIndexes, readJobs, readRows } from "./stored-rows.ts";
 
 /** The codes of a dead letter whose type or input no member accepts. */
 const unacceptedCodes = /^OCTOPII_(UNKNOWN_NAME|INVALID_INPUT)$/;

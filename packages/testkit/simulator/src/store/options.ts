@@ -1,7 +1,7 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { ReadonlyDatabase, Store, StoreDefinition, TypesOf } from "@octopii/store";
-import type { ClusterPlan } from "../plan/plan.js";
-import type { GeneratorContext } from "../service/service.js";
+import type { ClusterPlan } from "../plan/plan.ts";
+import type { GeneratorContext } from "../service/service.ts";
 
 /** The second argument of a store's workload. Its time is that of the node or client. */
 export interface StoreWorkloadContext extends GeneratorContext {

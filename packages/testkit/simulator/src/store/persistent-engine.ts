@@ -1,8 +1,8 @@
 import { getErrorCode } from "@octopii/common";
 import type { File, FileSystem, OpenOptions } from "@octopii/interfaces";
 import { type Engine, memoryEngine } from "@octopii/store";
-import { sometimes } from "../io/current-run.js";
-import { hashBytes } from "../oracles/entry-hash.js";
+import { sometimes } from "../io/current-run.ts";
+import { hashBytes } from "../oracles/entry-hash.ts";
 
 interface Commit {
   rows: ReadonlyMap<string, Uint8Array>;

@@ -13,13 +13,13 @@ import {
 import { CoreError } from "@octopii/core";
 import { isStoreError, type StoreDefinition } from "@octopii/store";
 import { createRandom } from "@octopii/testing";
-import { getStack, OracleViolation } from "../oracles/violation.js";
-import { drawPlan } from "../plan/draw.js";
-import type { Profile } from "../plan/profile.js";
-import { runService } from "../run/cluster-run.js";
-import type { ClusterRunResult } from "../run/options.js";
-import type { SimulateStoreOptions } from "./options.js";
-import { createStoreService, type StoreScenario } from "./store-service.js";
+import { getStack, OracleViolation } from "../oracles/violation.ts";
+import { drawPlan } from "../plan/draw.ts";
+import type { Profile } from "../plan/profile.ts";
+import { runService } from "../run/cluster-run.ts";
+import type { ClusterRunResult } from "../run/options.ts";
+import type { SimulateStoreOptions } from "./options.ts";
+import { createStoreService, type StoreScenario } from "./store-service.ts";
 
 /** Matches by name, so that a store without locks need not install `@octopii/coordination`. */
 const isCoordinationError = defineErrorGuard("CoordinationError");

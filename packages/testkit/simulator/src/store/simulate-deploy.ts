@@ -1,12 +1,12 @@
 import { aFunction, checkArgument, rule } from "@octopii/common";
 import type { Store, StoreDefinition } from "@octopii/store";
-import { listStages, listStrategies, Rollout, type Strategy } from "../cluster/rollout.js";
-import { deployProfile } from "../plan/profile.js";
-import type { ClusterRunResult } from "../run/options.js";
-import { findDeployWork, IndexChecker, isDeclared } from "./deploy-checks.js";
-import { HarmChecker } from "./harm-checker.js";
-import type { SimulateStoreOptions } from "./options.js";
-import { aStore, runSeed, runSeeds } from "./run-seeds.js";
+import { listStages, listStrategies, Rollout, type Strategy } from "../cluster/rollout.ts";
+import { deployProfile } from "../plan/profile.ts";
+import type { ClusterRunResult } from "../run/options.ts";
+import { findDeployWork, IndexChecker, isDeclared } from "./deploy-checks.ts";
+import { HarmChecker } from "./harm-checker.ts";
+import type { SimulateStoreOptions } from "./options.ts";
+import { aStore, runSeed, runSeeds } from "./run-seeds.ts";
 
 /**
  * Options of {@link simulateDeploy}. `invariant` and `finalCheck` get the tables of the replica's

@@ -1,9 +1,9 @@
 import { checkArgument } from "@octopii/common";
 import type { StoreDefinition } from "@octopii/store";
-import { storeProfile } from "../plan/profile.js";
-import type { ClusterRunResult } from "../run/options.js";
-import type { SimulateStoreOptions } from "./options.js";
-import { aStore, runSeed, runSeeds } from "./run-seeds.js";
+import { storeProfile } from "../plan/profile.ts";
+import type { ClusterRunResult } from "../run/options.ts";
+import type { SimulateStoreOptions } from "./options.ts";
+import { aStore, runSeed, runSeeds } from "./run-seeds.ts";
 
 /**
  * Runs a cluster of a store in one process and in virtual time, under the faults that each seed

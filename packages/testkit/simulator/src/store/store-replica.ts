@@ -1,8 +1,8 @@
 import type { EngineReader } from "@octopii/store";
 import { decodeRow } from "@octopii/store/admin";
-import { formatValue } from "../linearizability/format-value.js";
-import { describeDifference } from "../oracles/describe-difference.js";
-import { hashBytes } from "../oracles/entry-hash.js";
+import { formatValue } from "../linearizability/format-value.ts";
+import { describeDifference } from "../oracles/describe-difference.ts";
+import { hashBytes } from "../oracles/entry-hash.ts";
 
 const maxValueLength = 120;
 

@@ -18,14 +18,14 @@ import {
   type TypesOf,
 } from "@octopii/store";
 import { readTables } from "@octopii/store/admin";
-import type { Calls } from "../cluster/calls.js";
-import type { Rollout } from "../cluster/rollout.js";
-import type { Endpoint, ServiceHost } from "../cluster/service-host.js";
-import { getStack, OracleViolation } from "../oracles/violation.js";
-import type { SimulatedService, Workload } from "../service/service.js";
-import { type Commits, persistentEngine } from "./persistent-engine.js";
-import { RowRot } from "./row-rot.js";
-import { StoreReplica } from "./store-replica.js";
+import type { Calls } from "../cluster/calls.ts";
+import type { Rollout } from "../cluster/rollout.ts";
+import type { Endpoint, ServiceHost } from "../cluster/service-host.ts";
+import { getStack, OracleViolation } from "../oracles/violation.ts";
+import type { SimulatedService, Workload } from "../service/service.ts";
+import { type Commits, persistentEngine } from "./persistent-engine.ts";
+import { RowRot } from "./row-rot.ts";
+import { StoreReplica } from "./store-replica.ts";
 
 /** The tables of one replica. */
 export type TablesOf<D extends StoreDefinition> = ReadonlyDatabase<TypesOf<D>["tables"]>;

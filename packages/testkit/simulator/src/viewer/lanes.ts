@@ -1,4 +1,4 @@
-import type { RunRecord } from "../run/tracer.js";
+import type { RunRecord } from "../run/tracer.ts";
 
 /** The data embedded in the page. Uses tuples to keep the page small. */
 export interface Lanes {

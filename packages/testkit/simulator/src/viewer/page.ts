@@ -1,8 +1,8 @@
-import { type ClusterRunResult, describeSize } from "../run/options.js";
-import type { RunRecord } from "../run/tracer.js";
-import { canvasScript } from "./canvas-script.js";
-import { controlsScript } from "./controls-script.js";
-import { buildLanes } from "./lanes.js";
+import { type ClusterRunResult, describeSize } from "../run/options.ts";
+import type { RunRecord } from "../run/tracer.ts";
+import { canvasScript } from "./canvas-script.ts";
+import { controlsScript } from "./controls-script.ts";
+import { buildLanes } from "./lanes.ts";
 
 /**
  * Renders a self-contained HTML trace viewer. It shows a lane for each node with roles, terms,

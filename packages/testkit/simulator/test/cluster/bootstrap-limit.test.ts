@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { type MachineState, reachesBootstrapLimit } from "../../src/cluster/bootstrap-limit.js";
+import { type MachineState, reachesBootstrapLimit } from "../../src/cluster/bootstrap-limit.ts";
 
 const list = (...ids: number[]) => ({
   members: ids.map((id) => ({ id, address: `n${id}:7000` })),

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { runCluster } from "../../../../../tools/sim/run-cluster.js";
+import { runCluster } from "../../../../../tools/sim/run-cluster.ts";
 
 it.each([
   { where: "on a member", remoteClients: 0, maxBurst: 1 },

@@ -5,8 +5,8 @@ import {
   createInitialMembers,
   type MemberObserver,
   SimulatedMember,
-} from "../../src/cluster/simulated-member.js";
-import { keepOut } from "../../src/run/liveness-core.js";
+} from "../../src/cluster/simulated-member.ts";
+import { keepOut } from "../../src/run/liveness-core.ts";
 
 // Found by seeds 1797740281040 and 3587281765.
 it.each(["dead", "paused"] as const)("blocks the restart of a node that must be %s", (how) => {

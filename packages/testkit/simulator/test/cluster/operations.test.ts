@@ -1,10 +1,10 @@
 import { CoreError, type Replicated } from "@octopii/core";
 import { createSimulation } from "@octopii/testing";
 import { beforeEach, expect, it } from "vitest";
-import { createPlan } from "../../../../../tools/sim/run-cluster.js";
-import { type Completion, Operations } from "../../src/cluster/operations.js";
-import type { OracleViolation } from "../../src/oracles/violation.js";
-import { WriteLedger } from "../../src/oracles/write-ledger.js";
+import { createPlan } from "../../../../../tools/sim/run-cluster.ts";
+import { type Completion, Operations } from "../../src/cluster/operations.ts";
+import type { OracleViolation } from "../../src/oracles/violation.ts";
+import { WriteLedger } from "../../src/oracles/write-ledger.ts";
 
 const nothing = new Uint8Array();
 const unavailable = new CoreError("OCTOPII_UNAVAILABLE", "No leader.", {

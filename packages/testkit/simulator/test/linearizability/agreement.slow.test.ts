@@ -5,12 +5,12 @@ import {
   type Model,
   registerModel,
   storeModel,
-} from "../../src/linearizability/index.js";
-import type { HistoryOperation } from "../../src/linearizability/model.js";
-import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.js";
-import { bruteForce } from "./brute-force.js";
-import { type Seeded, seeded } from "./seeded.js";
-import { appendHistory, registerHistory, type Shape, storeHistory } from "./workloads.js";
+} from "../../src/linearizability/index.ts";
+import type { HistoryOperation } from "../../src/linearizability/model.ts";
+import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.ts";
+import { bruteForce } from "./brute-force.ts";
+import { type Seeded, seeded } from "./seeded.ts";
+import { appendHistory, registerHistory, type Shape, storeHistory } from "./workloads.ts";
 
 const rounds = 2_500;
 

@@ -1,5 +1,5 @@
-import type { Model } from "../../src/linearizability/index.js";
-import type { HistoryOperation } from "../../src/linearizability/model.js";
+import type { Model } from "../../src/linearizability/index.ts";
+import type { HistoryOperation } from "../../src/linearizability/model.ts";
 
 /**
  * Checks linearizability by trying every order, without a cache. Only for a handful of operations.

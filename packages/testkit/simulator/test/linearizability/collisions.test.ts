@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { ConfigurationCache } from "../../src/linearizability/configuration-cache.js";
-import { checkLinearizability, registerModel } from "../../src/linearizability/index.js";
-import { LinearizedSet } from "../../src/linearizability/linearized-set.js";
-import { bruteForce } from "./brute-force.js";
-import { seeded } from "./seeded.js";
-import { registerHistory } from "./workloads.js";
+import { ConfigurationCache } from "../../src/linearizability/configuration-cache.ts";
+import { checkLinearizability, registerModel } from "../../src/linearizability/index.ts";
+import { LinearizedSet } from "../../src/linearizability/linearized-set.ts";
+import { bruteForce } from "./brute-force.ts";
+import { seeded } from "./seeded.ts";
+import { registerHistory } from "./workloads.ts";
 
 const unbounded = 2 ** 30;
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { checkLinearizability, registerModel } from "../../src/linearizability/index.js";
-import type { HistoryOperation } from "../../src/linearizability/model.js";
-import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.js";
-import { bruteForce } from "./brute-force.js";
-import { seeded } from "./seeded.js";
-import { registerHistory } from "./workloads.js";
+import { checkLinearizability, registerModel } from "../../src/linearizability/index.ts";
+import type { HistoryOperation } from "../../src/linearizability/model.ts";
+import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.ts";
+import { bruteForce } from "./brute-force.ts";
+import { seeded } from "./seeded.ts";
+import { registerHistory } from "./workloads.ts";
 
 type RegisterOperation = HistoryOperation<RegisterInput, RegisterOutput>;
 

@@ -1,5 +1,5 @@
-import type { HistoryOperation } from "../../src/linearizability/model.js";
-import type { Seeded } from "./seeded.js";
+import type { HistoryOperation } from "../../src/linearizability/model.ts";
+import type { Seeded } from "./seeded.ts";
 
 /** How to produce a history that is linearizable by construction. */
 export interface Workload<Input, Output> {

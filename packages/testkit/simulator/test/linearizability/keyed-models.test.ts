@@ -5,11 +5,11 @@ import {
   type StoreInput,
   type StoreOutput,
   storeModel,
-} from "../../src/linearizability/index.js";
+} from "../../src/linearizability/index.ts";
 import type {
   AppendMapInput,
   AppendMapOutput,
-} from "../../src/linearizability/models/append-map.js";
+} from "../../src/linearizability/models/append-map.ts";
 
 /** Builds a sequential history, which has only one possible order. */
 function inTurn<Input, Output>(...steps: readonly (readonly [Input, Output | undefined])[]) {

@@ -5,9 +5,9 @@ import {
   type Model,
   partitionBy,
   registerModel,
-} from "../../src/linearizability/index.js";
-import { seeded } from "./seeded.js";
-import { appendHistory, registerHistory } from "./workloads.js";
+} from "../../src/linearizability/index.ts";
+import { seeded } from "./seeded.ts";
+import { appendHistory, registerHistory } from "./workloads.ts";
 
 // Measured in steps, not seconds, so that the results do not depend on the machine.
 describe("cost of a check", () => {

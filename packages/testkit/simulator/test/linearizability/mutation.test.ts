@@ -3,10 +3,10 @@ import {
   checkLinearizability,
   registerModel,
   storeModel,
-} from "../../src/linearizability/index.js";
-import type { HistoryOperation } from "../../src/linearizability/model.js";
-import { seeded } from "./seeded.js";
-import { registerHistory, storeHistory } from "./workloads.js";
+} from "../../src/linearizability/index.ts";
+import type { HistoryOperation } from "../../src/linearizability/model.ts";
+import { seeded } from "./seeded.ts";
+import { registerHistory, storeHistory } from "./workloads.ts";
 
 const seeds = Array.from({ length: 30 }, (_, index) => index + 1);
 const shape = { operations: 200, clients: 4, unknownPercent: 2 };

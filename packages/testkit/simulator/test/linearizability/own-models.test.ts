@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { expect, it } from "vitest";
-import { checkLinearizability, type Model } from "../../src/index.js";
+import { checkLinearizability, type Model } from "../../src/index.ts";
 
 const balances: Model<Map<string, bigint>, string, bigint> = {
   name: "balances",

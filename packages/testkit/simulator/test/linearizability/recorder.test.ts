@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { toOperations } from "../../src/linearizability/history.js";
+import { toOperations } from "../../src/linearizability/history.ts";
 import {
   checkEvents,
   createHistoryRecorder,
   registerModel,
-} from "../../src/linearizability/index.js";
-import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.js";
+} from "../../src/linearizability/index.ts";
+import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.ts";
 
 function recorder<Input = RegisterInput, Output = RegisterOutput>() {
   let time = 0;

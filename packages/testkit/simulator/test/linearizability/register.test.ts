@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { checkLinearizability, registerModel } from "../../src/linearizability/index.js";
-import type { HistoryOperation } from "../../src/linearizability/model.js";
-import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.js";
+import { checkLinearizability, registerModel } from "../../src/linearizability/index.ts";
+import type { HistoryOperation } from "../../src/linearizability/model.ts";
+import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.ts";
 
 type RegisterOperation = HistoryOperation<RegisterInput, RegisterOutput>;
 

@@ -1,13 +1,13 @@
-import type { StoreInput, StoreOutput } from "../../src/linearizability/index.js";
-import type { HistoryOperation } from "../../src/linearizability/model.js";
+import type { StoreInput, StoreOutput } from "../../src/linearizability/index.ts";
+import type { HistoryOperation } from "../../src/linearizability/model.ts";
 import type {
   AppendMapInput,
   AppendMapOutput,
-} from "../../src/linearizability/models/append-map.js";
-import type { Scalar } from "../../src/linearizability/models/cell.js";
-import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.js";
-import { generate } from "./generate.js";
-import type { Seeded } from "./seeded.js";
+} from "../../src/linearizability/models/append-map.ts";
+import type { Scalar } from "../../src/linearizability/models/cell.ts";
+import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.ts";
+import { generate } from "./generate.ts";
+import type { Seeded } from "./seeded.ts";
 
 /**
  * The size of a generated history. `values` limits the distinct values; by default each is unique.

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { runCluster } from "../../../../../tools/sim/run-cluster.js";
-import type { ClusterPlan } from "../../src/plan/plan.js";
-import type { RunRecord } from "../../src/run/tracer.js";
+import { runCluster } from "../../../../../tools/sim/run-cluster.ts";
+import type { ClusterPlan } from "../../src/plan/plan.ts";
+import type { RunRecord } from "../../src/run/tracer.ts";
 
 const electionTimeoutMs = 1_000;
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { createPlan, runCluster } from "../../../../../tools/sim/run-cluster.js";
-import type { FaultKind } from "../../src/plan/kinds.js";
-import { faultKinds, repairableFaults } from "../../src/plan/kinds.js";
-import type { ClusterPlan } from "../../src/plan/plan.js";
+import { createPlan, runCluster } from "../../../../../tools/sim/run-cluster.ts";
+import type { FaultKind } from "../../src/plan/kinds.ts";
+import { faultKinds, repairableFaults } from "../../src/plan/kinds.ts";
+import type { ClusterPlan } from "../../src/plan/plan.ts";
 
 /** A quiet cluster of three, with small segments and values that fill them. */
 const quiet: Partial<ClusterPlan> = {

@@ -1,9 +1,9 @@
 import { createSimulation, type TraceRecord } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { createPlan, runCluster } from "../../../../../tools/sim/run-cluster.js";
-import { diskFaults } from "../../src/nemesis/disk-faults.js";
-import type { FaultContext, Injection } from "../../src/nemesis/fault.js";
-import type { ClusterPlan } from "../../src/plan/plan.js";
+import { createPlan, runCluster } from "../../../../../tools/sim/run-cluster.ts";
+import { diskFaults } from "../../src/nemesis/disk-faults.ts";
+import type { FaultContext, Injection } from "../../src/nemesis/fault.ts";
+import type { ClusterPlan } from "../../src/plan/plan.ts";
 
 async function runTraced(seed: number, given: Partial<ClusterPlan>): Promise<TraceRecord[]> {
   const trace: TraceRecord[] = [];

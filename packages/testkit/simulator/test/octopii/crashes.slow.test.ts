@@ -1,7 +1,7 @@
 import { describe } from "vitest";
-import { createPlan } from "../../../../../tools/sim/run-cluster.js";
-import type { ClusterPlan } from "../../src/plan/plan.js";
-import { testScenarios } from "./scenario.js";
+import { createPlan } from "../../../../../tools/sim/run-cluster.ts";
+import type { ClusterPlan } from "../../src/plan/plan.ts";
+import { testScenarios } from "./scenario.ts";
 
 const { tuning } = createPlan({ seed: 1 });
 /** Snapshots every 10 entries with no trailing log, so a lagging node needs a snapshot. */

@@ -1,5 +1,5 @@
 import { describe } from "vitest";
-import { testScenarios } from "./scenario.js";
+import { testScenarios } from "./scenario.ts";
 
 describe("Octopii scenarios: membership changes", () => {
   const plan = { spares: 4, meanMsBetweenChanges: 150 } as const;

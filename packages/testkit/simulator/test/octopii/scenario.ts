@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from "vitest";
-import { runCluster } from "../../../../../tools/sim/run-cluster.js";
-import type { ClusterRunResult } from "../../src/index.js";
-import type { ClusterPlan } from "../../src/plan/plan.js";
+import { runCluster } from "../../../../../tools/sim/run-cluster.ts";
+import type { ClusterRunResult } from "../../src/index.ts";
+import type { ClusterPlan } from "../../src/plan/plan.ts";
 
 /** Long mode uses as many seeds and operations as the simulation tests of Octopii in Rust. */
 const isLong = process.env.OCTOPII_TEST_LONG === "1";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { CommandLedger } from "../../src/oracles/command-ledger.js";
+import { CommandLedger } from "../../src/oracles/command-ledger.ts";
 
 /** The same command was proposed twice, and applied at two entries by two nodes. */
 function twice(): CommandLedger {

@@ -1,10 +1,10 @@
 import { createSimulation } from "@octopii/testing";
 import { openWalrus, prepareWalrus } from "@octopii/walrus";
 import { describe, expect, it } from "vitest";
-import { logDirectory } from "../../src/cluster/simulated-member.js";
-import { RaftOracle } from "../../src/oracles/raft-oracle.js";
-import { holdsRecord } from "../../src/run/stored-logs.js";
-import { createConfiguration, entry, Group } from "./group.js";
+import { logDirectory } from "../../src/cluster/simulated-member.ts";
+import { RaftOracle } from "../../src/oracles/raft-oracle.ts";
+import { holdsRecord } from "../../src/run/stored-logs.ts";
+import { createConfiguration, entry, Group } from "./group.ts";
 
 /**
  * Creates a group of three. The disks of the nodes in `late` hold nothing, the others everything.

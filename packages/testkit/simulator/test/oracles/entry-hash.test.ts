@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { chainHash } from "../../src/oracles/entry-hash.js";
+import { chainHash } from "../../src/oracles/entry-hash.ts";
 
 test("hashes every bit of an entry's data, including trailing zeros", () => {
   const all: Uint8Array[] = [];

@@ -1,8 +1,8 @@
 import { EventEmitter } from "node:events";
 import type { NodeEvents } from "@octopii/core";
 import { expect, it } from "vitest";
-import type { SimulatedStatus } from "../../src/cluster/simulated-node.js";
-import { EventChecker } from "../../src/oracles/event-checker.js";
+import type { SimulatedStatus } from "../../src/cluster/simulated-node.ts";
+import { EventChecker } from "../../src/oracles/event-checker.ts";
 
 /** Returns a follower of node 2 in term 1, whose events have reported all of that. */
 function createFollower() {

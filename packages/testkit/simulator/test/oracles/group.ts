@@ -1,6 +1,6 @@
 import type { NodeEvent } from "@octopii/core";
 import type { Configuration, Entry, HardState, SnapshotMetadata, TermRun } from "@octopii/raft";
-import { RaftOracle } from "../../src/oracles/raft-oracle.js";
+import { RaftOracle } from "../../src/oracles/raft-oracle.ts";
 
 /** Creates a configuration, which is joint if `votersOutgoing` is not empty. */
 export function createConfiguration(

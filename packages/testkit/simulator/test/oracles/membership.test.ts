@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { createConfiguration, entry, Group } from "./group.js";
+import { createConfiguration, entry, Group } from "./group.ts";
 
 /** Creates a group of three in which entry 3 has added node 4. */
 function grown(): Group {

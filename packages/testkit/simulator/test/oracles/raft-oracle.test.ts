@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { entry, Group } from "./group.js";
+import { entry, Group } from "./group.ts";
 
 describe("RaftOracle", () => {
   it("accepts a correct run", () => {

@@ -1,6 +1,6 @@
 import type { Message } from "@octopii/raft";
 import { describe, expect, it } from "vitest";
-import { Group } from "./group.js";
+import { Group } from "./group.ts";
 
 /** Node 1 leads, and both followers have echoed round 1. Node 2 then forwards a read. */
 function startRead(lease = false) {

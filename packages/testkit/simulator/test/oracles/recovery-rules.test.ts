@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Group } from "./group.js";
+import { Group } from "./group.ts";
 
 const envelope = { group: 0, from: 3, to: 1, term: 1 } as const;
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { SingleCluster } from "../../src/oracles/single-cluster.js";
+import { SingleCluster } from "../../src/oracles/single-cluster.ts";
 
 it("fails at the first campaign in a second cluster", () => {
   const oracle = new SingleCluster();

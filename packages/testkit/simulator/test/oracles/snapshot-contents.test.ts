@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { SnapshotContents } from "../../src/oracles/snapshot-contents.js";
+import { SnapshotContents } from "../../src/oracles/snapshot-contents.ts";
 
 const file = (last: number): Uint8Array => new Uint8Array(100).fill(last, 99);
 

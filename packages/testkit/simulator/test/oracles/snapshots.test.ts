@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { createConfiguration, entry, Group } from "./group.js";
+import { createConfiguration, entry, Group } from "./group.ts";
 
 const of = (index: number, term = 1, configuration = createConfiguration([1, 2, 3])) => ({
   index,

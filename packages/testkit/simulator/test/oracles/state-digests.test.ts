@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { StateDigests } from "../../src/oracles/state-digests.js";
+import { StateDigests } from "../../src/oracles/state-digests.ts";
 
 /** Node 1 has applied entries 1, 2 and 5. Entries 3 and 4 were not commands. */
 function createDigests(): StateDigests {

@@ -1,6 +1,6 @@
 import { emptyConfiguration } from "@octopii/raft";
 import { expect, it } from "vitest";
-import { StorageIdHistory } from "../../src/oracles/storage-id-history.js";
+import { StorageIdHistory } from "../../src/oracles/storage-id-history.ts";
 
 function activateAll(...steps: readonly [index: number, storageId: number][]): StorageIdHistory {
   const history = new StorageIdHistory();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { entry, Group } from "./group.js";
+import { entry, Group } from "./group.ts";
 
 const whole = [entry(1, 1, "a"), entry(2, 1, "b"), entry(3, 1, "c")];
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { WriteLedger } from "../../src/oracles/write-ledger.js";
-import { entry } from "./group.js";
+import { WriteLedger } from "../../src/oracles/write-ledger.ts";
+import { entry } from "./group.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

@@ -1,6 +1,6 @@
 import type { Replicated, StateMachine } from "@octopii/core";
-import type { Model } from "../../src/index.js";
-import type { Workload } from "../../src/service/service.js";
+import type { Model } from "../../src/index.ts";
+import type { Workload } from "../../src/service/service.ts";
 
 /**
  * A user's state machine: one account. `deposit` gives the new balance; a query gives the balance.

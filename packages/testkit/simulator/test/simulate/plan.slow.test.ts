@@ -1,10 +1,10 @@
 import type { StateMachine } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { createPlan } from "../../../../../tools/sim/run-cluster.js";
-import { simulate } from "../../src/index.js";
-import { faultKinds } from "../../src/plan/kinds.js";
-import type { ClusterPlan } from "../../src/plan/plan.js";
-import { Account, bankWorkload } from "./bank.js";
+import { createPlan } from "../../../../../tools/sim/run-cluster.ts";
+import { simulate } from "../../src/index.ts";
+import { faultKinds } from "../../src/plan/kinds.ts";
+import type { ClusterPlan } from "../../src/plan/plan.ts";
+import { Account, bankWorkload } from "./bank.ts";
 
 const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
 const plans = (plan: Partial<ClusterPlan>): ClusterPlan[] =>

@@ -1,8 +1,8 @@
 import { type ApplyContext, CoreError, Rejection } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { simulate } from "../../src/index.js";
-import type { SimulateOptions } from "../../src/simulate.js";
-import { Account, type BankInput, bankWorkload, createRejectingWorkload } from "./bank.js";
+import { simulate } from "../../src/index.ts";
+import type { SimulateOptions } from "../../src/simulate.ts";
+import { Account, type BankInput, bankWorkload, createRejectingWorkload } from "./bank.ts";
 
 const options: SimulateOptions<BankInput, number> = {
   seed: 1,

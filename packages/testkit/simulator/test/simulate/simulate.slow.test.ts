@@ -1,8 +1,8 @@
 import { Rejection } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { type ClusterRunResult, explain, simulate } from "../../src/index.js";
-import type { SimulateOptions } from "../../src/simulate.js";
-import { Account, type BankInput, bankWorkload, createRejectingWorkload } from "./bank.js";
+import { type ClusterRunResult, explain, simulate } from "../../src/index.ts";
+import type { SimulateOptions } from "../../src/simulate.ts";
+import { Account, type BankInput, bankWorkload, createRejectingWorkload } from "./bank.ts";
 
 /** Snapshots after every third entry, so that they are restored often. */
 const plan = { tuning: { snapshotThreshold: 3, trailingEntries: 0 }, clients: 2 };

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { StateMachine } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { type ClusterRunResult, simulate, sometimes } from "../../src/index.js";
-import type { SimulateOptions } from "../../src/simulate.js";
-import { Account, type BankInput, bankWorkload } from "./bank.js";
+import { type ClusterRunResult, simulate, sometimes } from "../../src/index.ts";
+import type { SimulateOptions } from "../../src/simulate.ts";
+import { Account, type BankInput, bankWorkload } from "./bank.ts";
 
 type Overrides = (account: Account) => Partial<StateMachine>;
 

@@ -1,7 +1,7 @@
 import { Rejection } from "@octopii/core";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { simulate, type Workload } from "../../src/index.js";
-import { Account, bankWorkload } from "./bank.js";
+import { simulate, type Workload } from "../../src/index.ts";
+import { Account, bankWorkload } from "./bank.ts";
 
 const options = {
   seed: 1,

@@ -1,7 +1,7 @@
 import { beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { explain, simulate } from "../../src/index.js";
-import type { SimulateOptions } from "../../src/simulate.js";
-import { chromium, visit } from "./chromium.js";
+import { explain, simulate } from "../../src/index.ts";
+import type { SimulateOptions } from "../../src/simulate.ts";
+import { chromium, visit } from "./chromium.ts";
 
 if (chromium === undefined)
   process.stderr.write(

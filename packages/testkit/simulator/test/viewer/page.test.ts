@@ -1,9 +1,9 @@
 import type { TraceRecord } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { runCluster } from "../../../../../tools/sim/run-cluster.js";
-import type { RunRecord } from "../../src/run/tracer.js";
-import { buildLanes } from "../../src/viewer/lanes.js";
-import { renderPage } from "../../src/viewer/page.js";
+import { runCluster } from "../../../../../tools/sim/run-cluster.ts";
+import type { RunRecord } from "../../src/run/tracer.ts";
+import { buildLanes } from "../../src/viewer/lanes.ts";
+import { renderPage } from "../../src/viewer/page.ts";
 
 it("shows each node's roles from start to crash", () => {
   const records: RunRecord[] = [

@@ -1,6 +1,6 @@
-import type { SeededRandom } from "../random/seeded-random.js";
-import type { DirectoryNode, DiskNode } from "./nodes.js";
-import type { SurvivalMode } from "./survival.js";
+import type { SeededRandom } from "../random/seeded-random.ts";
+import type { DirectoryNode, DiskNode } from "./nodes.ts";
+import type { SurvivalMode } from "./survival.ts";
 
 /** The creation, replacement or removal of one directory entry. */
 export interface EntryChange {

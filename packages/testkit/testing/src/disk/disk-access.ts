@@ -1,5 +1,5 @@
-import type { DiskOperation } from "./faults.js";
-import type { DiskDevice } from "./simulated-disk.js";
+import type { DiskOperation } from "./faults.ts";
+import type { DiskDevice } from "./simulated-disk.ts";
 
 /** The part of the file system that an open file or lock uses. */
 export interface DiskAccess {

@@ -6,13 +6,13 @@ import type {
   FileSystem,
   OpenOptions,
 } from "@octopii/interfaces";
-import type { Lifetime } from "../world/simulated-event.js";
-import type { DiskAccess } from "./disk-access.js";
-import { DiskFile } from "./disk-file.js";
-import type { DiskOperation } from "./faults.js";
-import { DirectoryNode, type DiskNode, FileNode } from "./nodes.js";
-import type { DiskDevice } from "./simulated-disk.js";
-import { createSystemError } from "./system-error.js";
+import type { Lifetime } from "../world/simulated-event.ts";
+import type { DiskAccess } from "./disk-access.ts";
+import { DiskFile } from "./disk-file.ts";
+import type { DiskOperation } from "./faults.ts";
+import { DirectoryNode, type DiskNode, FileNode } from "./nodes.ts";
+import type { DiskDevice } from "./simulated-disk.ts";
+import { createSystemError } from "./system-error.ts";
 
 /**
  * The file system of one process incarnation, backed by a simulated disk. It stores symbolic links,

@@ -1,10 +1,10 @@
 import { Slab } from "@octopii/common";
 import type { File, FileAttributes, FileStats } from "@octopii/interfaces";
-import type { DiskAccess } from "./disk-access.js";
-import type { DiskOperation } from "./faults.js";
-import { firstSector, sectorBytes } from "./mutation.js";
-import type { FileNode } from "./nodes.js";
-import { createSystemError } from "./system-error.js";
+import type { DiskAccess } from "./disk-access.ts";
+import type { DiskOperation } from "./faults.ts";
+import { firstSector, sectorBytes } from "./mutation.ts";
+import type { FileNode } from "./nodes.ts";
+import { createSystemError } from "./system-error.ts";
 
 const writes = new Slab(16 * 1024);
 

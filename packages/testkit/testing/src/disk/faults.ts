@@ -1,4 +1,4 @@
-import { splitPath } from "./namespace.js";
+import { splitPath } from "./namespace.ts";
 
 /** The operations of a simulated disk. */
 export type DiskOperation =

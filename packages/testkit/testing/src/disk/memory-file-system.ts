@@ -1,10 +1,10 @@
 import type { FileSystem } from "@octopii/interfaces";
-import { createRandom } from "../random/seeded-random.js";
-import { EventLoop } from "../world/event-loop.js";
-import { Lifetime } from "../world/simulated-event.js";
-import { Trace } from "../world/trace.js";
-import { DiskFileSystem } from "./disk-file-system.js";
-import { DiskDevice } from "./simulated-disk.js";
+import { createRandom } from "../random/seeded-random.ts";
+import { EventLoop } from "../world/event-loop.ts";
+import { Lifetime } from "../world/simulated-event.ts";
+import { Trace } from "../world/trace.ts";
+import { DiskFileSystem } from "./disk-file-system.ts";
+import { DiskDevice } from "./simulated-disk.ts";
 
 /**
  * Creates an empty file system in memory. Its operations complete in microtasks, so it needs no

@@ -1,4 +1,4 @@
-import type { SparseBytes } from "./sparse-bytes.js";
+import type { SparseBytes } from "./sparse-bytes.ts";
 
 /** The size of an atomic disk write. */
 export const sectorBytes = 512;

@@ -1,8 +1,8 @@
-import type { SeededRandom } from "../random/seeded-random.js";
-import { DirectoryJournal } from "./directory-journal.js";
-import { DirectoryNode, type DiskNode, FileNode } from "./nodes.js";
-import type { SurvivalMode } from "./survival.js";
-import { createSystemError } from "./system-error.js";
+import type { SeededRandom } from "../random/seeded-random.ts";
+import { DirectoryJournal } from "./directory-journal.ts";
+import { DirectoryNode, type DiskNode, FileNode } from "./nodes.ts";
+import type { SurvivalMode } from "./survival.ts";
+import { createSystemError } from "./system-error.ts";
 
 /**
  * Caches split paths. A few paths are used repeatedly, and V8 keeps the hash of a reused string.

@@ -1,8 +1,8 @@
 import type { FileStats } from "@octopii/interfaces";
-import type { SeededRandom } from "../random/seeded-random.js";
-import { applyMutation, type Mutation } from "./mutation.js";
-import { SparseBytes } from "./sparse-bytes.js";
-import { applySurvivingChanges, type SurvivalMode, tearWrite } from "./survival.js";
+import type { SeededRandom } from "../random/seeded-random.ts";
+import { applyMutation, type Mutation } from "./mutation.ts";
+import { SparseBytes } from "./sparse-bytes.ts";
+import { applySurvivingChanges, type SurvivalMode, tearWrite } from "./survival.ts";
 
 /** Above either limit the oldest changes become durable, like kernel writeback. */
 const maxPendingChanges = 4096;

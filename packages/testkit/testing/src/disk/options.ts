@@ -1,7 +1,7 @@
 import { between, getDefaults, integer, isObject, resolveOptions, rule } from "@octopii/common";
 import type { OptionTable } from "@octopii/interfaces";
-import { createOptionsError } from "../errors.js";
-import { withDefaults } from "../with-defaults.js";
+import { createOptionsError } from "../errors.ts";
+import { withDefaults } from "../with-defaults.ts";
 
 /** The latency of an operation: `minMs` plus a roughly exponential delay with mean `meanMs`. */
 export interface Latency {

@@ -1,20 +1,20 @@
-import { TestingError } from "../errors.js";
-import type { SeededRandom } from "../random/seeded-random.js";
-import type { EventLoop } from "../world/event-loop.js";
-import type { Lifetime } from "../world/simulated-event.js";
+import { TestingError } from "../errors.ts";
+import type { SeededRandom } from "../random/seeded-random.ts";
+import type { EventLoop } from "../world/event-loop.ts";
+import type { Lifetime } from "../world/simulated-event.ts";
 import {
   DiskFaults,
   type DiskOperation,
   type FaultTrigger,
   type PlannedFault,
   type SilentFaultKind,
-} from "./faults.js";
-import { Namespace, splitPath } from "./namespace.js";
-import { DirectoryNode, FileNode } from "./nodes.js";
-import { type DiskConfig, type DiskOptions, type Latency, resolveDiskOptions } from "./options.js";
-import type { PatternPrefix } from "./sparse-bytes.js";
-import type { SurvivalMode } from "./survival.js";
-import { createSystemError } from "./system-error.js";
+} from "./faults.ts";
+import { Namespace, splitPath } from "./namespace.ts";
+import { DirectoryNode, FileNode } from "./nodes.ts";
+import { type DiskConfig, type DiskOptions, type Latency, resolveDiskOptions } from "./options.ts";
+import type { PatternPrefix } from "./sparse-bytes.ts";
+import type { SurvivalMode } from "./survival.ts";
+import { createSystemError } from "./system-error.ts";
 
 /** Controls the effect of a power failure on a disk. */
 export interface PowerLossOptions {

@@ -1,4 +1,4 @@
-import type { SeededRandom } from "../random/seeded-random.js";
+import type { SeededRandom } from "../random/seeded-random.ts";
 import {
   applyMutation,
   applySector,
@@ -6,8 +6,8 @@ import {
   firstSector,
   type Mutation,
   sectorBytes,
-} from "./mutation.js";
-import { pageBytes, type SparseBytes } from "./sparse-bytes.js";
+} from "./mutation.ts";
+import { pageBytes, type SparseBytes } from "./sparse-bytes.ts";
 
 /**
  * Selects which unsynced changes survive a power failure.

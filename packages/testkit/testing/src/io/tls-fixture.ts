@@ -12,8 +12,8 @@ import {
   type PeerRequest,
   rejectionReason,
   type TransportFactory,
-} from "../transport-conformance/options.js";
-import { createRelayedTransport } from "./relayed-transport.js";
+} from "../transport-conformance/options.ts";
+import { createRelayedTransport } from "./relayed-transport.ts";
 
 /** A certificate and its private key, as PEM. */
 type KeyPair = Omit<TlsCredentials, "authorities">;

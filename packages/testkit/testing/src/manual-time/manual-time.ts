@@ -1,6 +1,6 @@
 import { aNumber, checkOptions } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
-import { TestingError } from "../errors.js";
+import { TestingError } from "../errors.ts";
 
 /** More callbacks than this in one `advance()` are treated as an infinite loop. */
 const maxCallbacks = 1_000_000;

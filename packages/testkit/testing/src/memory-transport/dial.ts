@@ -1,12 +1,12 @@
 import { formatAddress, maxTimerMs, TransportError } from "@octopii/common";
 import type { Connection, ConnectOptions, IdentityRejection, Timer } from "@octopii/interfaces";
-import { parseAddress } from "./address.js";
-import { limitAttempts } from "./endpoint.js";
-import { createCloseFrame, frameBytes } from "./frames.js";
-import { type HandshakeRequest, identifyPeer } from "./handshake.js";
-import type { MemoryConnection } from "./memory-connection.js";
-import type { MemoryTransportConfig } from "./options.js";
-import { createConnection, type TransportCore } from "./transport-core.js";
+import { parseAddress } from "./address.ts";
+import { limitAttempts } from "./endpoint.ts";
+import { createCloseFrame, frameBytes } from "./frames.ts";
+import { type HandshakeRequest, identifyPeer } from "./handshake.ts";
+import type { MemoryConnection } from "./memory-connection.ts";
+import type { MemoryTransportConfig } from "./options.ts";
+import { createConnection, type TransportCore } from "./transport-core.ts";
 
 /** The initial handshake retransmission delay. It doubles on each retry, as in RFC 9002 §6.2. */
 const firstRetryMs = 250;

@@ -1,9 +1,9 @@
 import { getErrorMessage } from "@octopii/common";
 import type { Identification, Identify, Listener } from "@octopii/interfaces";
 import { callIdentify } from "@octopii/transport-common";
-import type { Endpoint } from "./endpoint.js";
-import type { MemoryConnection } from "./memory-connection.js";
-import type { MemoryTransportConfig } from "./options.js";
+import type { Endpoint } from "./endpoint.ts";
+import type { MemoryConnection } from "./memory-connection.ts";
+import type { MemoryTransportConfig } from "./options.ts";
 
 /** The first message of a connection attempt. */
 export interface HandshakeRequest {

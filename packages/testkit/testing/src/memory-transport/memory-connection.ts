@@ -13,11 +13,11 @@ import {
   truncateReason,
   validateApplicationCode,
 } from "@octopii/transport-common";
-import { type Endpoint, limitAttempts, type Wire } from "./endpoint.js";
-import { createCloseFrame, type Frame, FrameOrder, frameBytes } from "./frames.js";
-import { IdleMonitor } from "./idle-monitor.js";
-import { createMultiplexer, type Multiplexer } from "./multiplexer.js";
-import type { ConnectionLimits } from "./options.js";
+import { type Endpoint, limitAttempts, type Wire } from "./endpoint.ts";
+import { createCloseFrame, type Frame, FrameOrder, frameBytes } from "./frames.ts";
+import { IdleMonitor } from "./idle-monitor.ts";
+import { createMultiplexer, type Multiplexer } from "./multiplexer.ts";
+import type { ConnectionLimits } from "./options.ts";
 
 /** The weight of a new sample in the smoothed round-trip time (RFC 9002 §5.3). */
 const sampleWeight = 1 / 8;

@@ -1,8 +1,8 @@
 import { aClock, checkArgument, nullable, systemRules } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import type { Endpoint, Wire } from "./endpoint.js";
-import type { HandshakeListener } from "./handshake.js";
-import type { MemoryConnection } from "./memory-connection.js";
+import type { Endpoint, Wire } from "./endpoint.ts";
+import type { HandshakeListener } from "./handshake.ts";
+import type { MemoryConnection } from "./memory-connection.ts";
 
 const firstFreePort = 49_152;
 const lastPort = 65_535;

@@ -14,15 +14,15 @@ import type {
   ListenOptions,
   Transport,
 } from "@octopii/interfaces";
-import { createOptionsError } from "../errors.js";
-import { parseAddress } from "./address.js";
-import { Dial } from "./dial.js";
-import { type Endpoint, limitAttempts, tcpSuffix } from "./endpoint.js";
-import { type HandshakeListener, type HandshakeRequest, identifyPeer } from "./handshake.js";
-import type { MemoryConnection } from "./memory-connection.js";
-import type { MemoryNetwork, NetworkRegistry } from "./memory-network.js";
-import { type MemoryTransportOptions, transportTable } from "./options.js";
-import { createConnection, type TransportCore } from "./transport-core.js";
+import { createOptionsError } from "../errors.ts";
+import { parseAddress } from "./address.ts";
+import { Dial } from "./dial.ts";
+import { type Endpoint, limitAttempts, tcpSuffix } from "./endpoint.ts";
+import { type HandshakeListener, type HandshakeRequest, identifyPeer } from "./handshake.ts";
+import type { MemoryConnection } from "./memory-connection.ts";
+import type { MemoryNetwork, NetworkRegistry } from "./memory-network.ts";
+import { type MemoryTransportOptions, transportTable } from "./options.ts";
+import { createConnection, type TransportCore } from "./transport-core.ts";
 
 class MemoryTransport implements Transport {
   readonly tcp?: Transport;

@@ -9,8 +9,8 @@ import {
   getStreamKind,
   type MultiplexerParts,
 } from "@octopii/transport-common";
-import { type Frame, frameBytes } from "./frames.js";
-import type { ConnectionLimits } from "./options.js";
+import { type Frame, frameBytes } from "./frames.ts";
+import type { ConnectionLimits } from "./options.ts";
 
 /** The maximum number of bytes that a stream sends per round-robin turn. */
 const maxFrameBytes = 16 * 1024;

@@ -1,9 +1,9 @@
 import type { Identify } from "@octopii/interfaces";
-import type { Endpoint } from "./endpoint.js";
-import type { HandshakeListener } from "./handshake.js";
-import { type ConnectionOptions, MemoryConnection } from "./memory-connection.js";
-import type { NetworkRegistry } from "./memory-network.js";
-import type { MemoryTransportConfig } from "./options.js";
+import type { Endpoint } from "./endpoint.ts";
+import type { HandshakeListener } from "./handshake.ts";
+import { type ConnectionOptions, MemoryConnection } from "./memory-connection.ts";
+import type { NetworkRegistry } from "./memory-network.ts";
+import type { MemoryTransportConfig } from "./options.ts";
 
 /** The arguments of {@link createConnection}. */
 type NewConnection = Omit<ConnectionOptions, "endpoint" | "wire" | "limits" | "onClosed"> & {

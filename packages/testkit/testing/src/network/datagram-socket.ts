@@ -1,6 +1,6 @@
-import type { EventLoop } from "../world/event-loop.js";
-import type { Lifetime } from "../world/simulated-event.js";
-import type { SimulatedNetwork } from "./simulated-network.js";
+import type { EventLoop } from "../world/event-loop.ts";
+import type { Lifetime } from "../world/simulated-event.ts";
+import type { SimulatedNetwork } from "./simulated-network.ts";
 
 /** The maximum datagram payload, as for UDP over IPv4. */
 export const maxDatagramBytes = 65_507;

@@ -1,6 +1,6 @@
-import type { SeededRandom } from "../random/seeded-random.js";
-import { Lifetime } from "../world/simulated-event.js";
-import type { LinkConfig } from "./options.js";
+import type { SeededRandom } from "../random/seeded-random.ts";
+import { Lifetime } from "../world/simulated-event.ts";
+import type { LinkConfig } from "./options.ts";
 
 const million = 1_000_000;
 

@@ -1,7 +1,7 @@
 import { between, integer, resolveOptions } from "@octopii/common";
 import type { OptionTable } from "@octopii/interfaces";
-import { createOptionsError } from "../errors.js";
-import { withDefaults } from "../with-defaults.js";
+import { createOptionsError } from "../errors.ts";
+import { withDefaults } from "../with-defaults.ts";
 
 /** The behaviour of a link, which is one direction between two hosts. */
 export interface LinkOptions {

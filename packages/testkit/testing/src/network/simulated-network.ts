@@ -1,8 +1,8 @@
 import { arrayOf, aString, checkArgument, nullable, oneOf } from "@octopii/common";
-import type { SeededRandom } from "../random/seeded-random.js";
-import type { EventLoop } from "../world/event-loop.js";
-import { Link } from "./link.js";
-import { type LinkConfig, type LinkOptions, resolveLinkOptions } from "./options.js";
+import type { SeededRandom } from "../random/seeded-random.ts";
+import type { EventLoop } from "../world/event-loop.ts";
+import { Link } from "./link.ts";
+import { type LinkConfig, type LinkOptions, resolveLinkOptions } from "./options.ts";
 
 /** A fault that stays active until it is healed. */
 export interface NetworkFault {

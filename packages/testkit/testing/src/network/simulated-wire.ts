@@ -1,8 +1,8 @@
-import { type Endpoint, tcpSuffix, type Wire } from "../memory-transport/endpoint.js";
-import type { EventLoop } from "../world/event-loop.js";
-import type { Lifetime } from "../world/simulated-event.js";
-import type { Link } from "./link.js";
-import type { SimulatedNetwork } from "./simulated-network.js";
+import { type Endpoint, tcpSuffix, type Wire } from "../memory-transport/endpoint.ts";
+import type { EventLoop } from "../world/event-loop.ts";
+import type { Lifetime } from "../world/simulated-event.ts";
+import type { Link } from "./link.ts";
+import type { SimulatedNetwork } from "./simulated-network.ts";
 
 /**
  * The minimum retransmission timeout. RFC 9293 specifies a much longer one for TCP, but kernels use

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
-import { type CaseTable, Inbox } from "./harness.js";
-import type { StreamProbe } from "./stream-probe.js";
+import { type CaseTable, Inbox } from "./harness.ts";
+import type { StreamProbe } from "./stream-probe.ts";
 
 /** Detects callbacks that run inside a call by the owner or inside another callback. */
 class ReentrancyGuard {

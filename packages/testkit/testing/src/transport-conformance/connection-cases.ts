@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Connection } from "@octopii/interfaces";
-import { type CaseTable, Inbox, type Pair, unanswered, watchStreams, withCode } from "./harness.js";
-import { StreamProbe } from "./stream-probe.js";
+import { type CaseTable, Inbox, type Pair, unanswered, watchStreams, withCode } from "./harness.ts";
+import { StreamProbe } from "./stream-probe.ts";
 
 /** Cases for connections and listeners. */
 export const connectionCases: CaseTable = {

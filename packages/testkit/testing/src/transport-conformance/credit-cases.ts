@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
-import { type CaseTable, type Harness, type Pair, withCode } from "./harness.js";
-import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.js";
+import { type CaseTable, type Harness, type Pair, withCode } from "./harness.ts";
+import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.ts";
 
 /** `openStream()` must throw before more than this many streams are open. */
 const maxOpenStreams = 20_000;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { type CaseTable, type Harness, type Pair, type StreamPair, withCode } from "./harness.js";
-import { maxBufferedBytes } from "./options.js";
-import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.js";
+import { type CaseTable, type Harness, type Pair, type StreamPair, withCode } from "./harness.ts";
+import { maxBufferedBytes } from "./options.ts";
+import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.ts";
 
 /** `write()` must throw before it accepts this much from a writer that ignores back-pressure. */
 const maxOverrunBytes = 64 * 1024 * 1024;

@@ -10,9 +10,9 @@ import type {
   Transport,
   TransportErrorCode,
 } from "@octopii/interfaces";
-import { watchUnhandledRejections } from "../io/unhandled-rejections.js";
-import type { PeerRequest, TransportFixture, TransportSuiteConfig } from "./options.js";
-import { StreamProbe } from "./stream-probe.js";
+import { watchUnhandledRejections } from "../io/unhandled-rejections.ts";
+import type { PeerRequest, TransportFixture, TransportSuiteConfig } from "./options.ts";
+import { StreamProbe } from "./stream-probe.ts";
 
 /** A queue that a callback fills and a test awaits, one item at a time. */
 export class Inbox<T> {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { IdentityRejection, PeerIdentity } from "@octopii/interfaces";
-import { type CaseTable, type Harness, unanswered, withCode } from "./harness.js";
-import { type PeerRequest, rejectionReason } from "./options.js";
+import { type CaseTable, type Harness, unanswered, withCode } from "./harness.ts";
+import { type PeerRequest, rejectionReason } from "./options.ts";
 
 /** Returns the error of a connection attempt. Fails the case if the attempt succeeds. */
 async function captureError(

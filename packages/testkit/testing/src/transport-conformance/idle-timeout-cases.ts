@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { CaseTable } from "./harness.js";
+import type { CaseTable } from "./harness.ts";
 
 /**
  * The idle timeout for these cases. Long enough that a stall on a busy machine does not trigger it.

@@ -11,28 +11,28 @@ import {
   createTlsFactory,
   realScheduler,
   tlsSuiteTotals,
-} from "../io/tls-fixture.js";
-import { callbackCases } from "./callback-cases.js";
-import { connectionCases } from "./connection-cases.js";
-import { creditCases } from "./credit-cases.js";
-import { flowCases } from "./flow-cases.js";
-import { Harness } from "./harness.js";
-import { identityCases } from "./identity-cases.js";
-import { idleTimeoutCases, idleTimeoutMs } from "./idle-timeout-cases.js";
-import { interruptionCases } from "./interruption-cases.js";
-import { lateCallbackCases } from "./late-callback-cases.js";
-import { suiteTable, type TransportFactory, type TransportSuiteOptions } from "./options.js";
-import { randomOperationCases } from "./random-operation-cases.js";
-import { streamCases } from "./stream-cases.js";
+} from "../io/tls-fixture.ts";
+import { callbackCases } from "./callback-cases.ts";
+import { connectionCases } from "./connection-cases.ts";
+import { creditCases } from "./credit-cases.ts";
+import { flowCases } from "./flow-cases.ts";
+import { Harness } from "./harness.ts";
+import { identityCases } from "./identity-cases.ts";
+import { idleTimeoutCases, idleTimeoutMs } from "./idle-timeout-cases.ts";
+import { interruptionCases } from "./interruption-cases.ts";
+import { lateCallbackCases } from "./late-callback-cases.ts";
+import { suiteTable, type TransportFactory, type TransportSuiteOptions } from "./options.ts";
+import { randomOperationCases } from "./random-operation-cases.ts";
+import { streamCases } from "./stream-cases.ts";
 
-export { createRelayedTransport, type RelayedTransport } from "../io/relayed-transport.js";
+export { createRelayedTransport, type RelayedTransport } from "../io/relayed-transport.ts";
 export {
   type PeerRequest,
   rejectionReason,
   type TransportFactory,
   type TransportFixture,
   type TransportRequirements,
-} from "./options.js";
+} from "./options.ts";
 
 /** One conformance test case. */
 export interface TransportCase {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { CaseTable, Pair } from "./harness.js";
-import { pattern, StreamProbe } from "./stream-probe.js";
+import type { CaseTable, Pair } from "./harness.ts";
+import { pattern, StreamProbe } from "./stream-probe.ts";
 
 /** Delays in milliseconds, chosen to hit the start, the middle and the end of an operation. */
 const delaysMs = [0, 0.2, 0.5, 1, 2, 3, 5, 8, 13, 21];

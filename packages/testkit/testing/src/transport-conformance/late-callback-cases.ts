@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import type { CaseTable } from "./harness.js";
-import { maxBufferedBytes } from "./options.js";
-import { StreamProbe } from "./stream-probe.js";
+import type { CaseTable } from "./harness.ts";
+import { maxBufferedBytes } from "./options.ts";
+import { StreamProbe } from "./stream-probe.ts";
 
 /** Cases for late or misordered callbacks. */
 export const lateCallbackCases: CaseTable = {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Connection, Stream } from "@octopii/interfaces";
-import type { CaseTable } from "./harness.js";
-import { StreamProbe } from "./stream-probe.js";
+import type { CaseTable } from "./harness.ts";
+import { StreamProbe } from "./stream-probe.ts";
 
 const rounds = 12;
 const stepsPerRound = 400;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
-import { type CaseTable, watchStreams, withCode } from "./harness.js";
-import { maxBufferedBytes } from "./options.js";
-import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.js";
+import { type CaseTable, watchStreams, withCode } from "./harness.ts";
+import { maxBufferedBytes } from "./options.ts";
+import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.ts";
 
 /** Cases for single streams. */
 export const streamCases: CaseTable = {

@@ -1,4 +1,4 @@
-import type { Lifetime, SimulatedEvent } from "./simulated-event.js";
+import type { Lifetime, SimulatedEvent } from "./simulated-event.ts";
 
 const compactionMinimum = 1024;
 

@@ -1,7 +1,7 @@
-import type { SeededRandom } from "../random/seeded-random.js";
-import { EventHeap } from "./event-heap.js";
-import { type Lifetime, SimulatedEvent } from "./simulated-event.js";
-import type { Trace } from "./trace.js";
+import type { SeededRandom } from "../random/seeded-random.ts";
+import { EventHeap } from "./event-heap.ts";
+import { type Lifetime, SimulatedEvent } from "./simulated-event.ts";
+import type { Trace } from "./trace.ts";
 
 /** More events than this at one virtual instant are reported as a livelock. */
 const maxEventsPerInstant = 1_000_000;

@@ -1,5 +1,5 @@
 import type { Clock } from "@octopii/interfaces";
-import type { EventLoop } from "./event-loop.js";
+import type { EventLoop } from "./event-loop.ts";
 
 const perMillion = 1_000_000;
 

@@ -1,14 +1,14 @@
 import type { Identify, PeerIdentity } from "@octopii/interfaces";
-import type { DiskOptions } from "../disk/options.js";
-import type { DiskDevice } from "../disk/simulated-disk.js";
-import type { NetworkRegistry } from "../memory-transport/memory-network.js";
-import type { MemoryTransportLimits } from "../memory-transport/options.js";
-import type { DatagramSocket } from "../network/datagram-socket.js";
-import type { SimulatedNetwork } from "../network/simulated-network.js";
-import type { SimulatedEndpoint } from "../network/simulated-wire.js";
-import type { SeededRandom } from "../random/seeded-random.js";
-import type { EventLoop } from "./event-loop.js";
-import type { MachineClock } from "./machine-clock.js";
+import type { DiskOptions } from "../disk/options.ts";
+import type { DiskDevice } from "../disk/simulated-disk.ts";
+import type { NetworkRegistry } from "../memory-transport/memory-network.ts";
+import type { MemoryTransportLimits } from "../memory-transport/options.ts";
+import type { DatagramSocket } from "../network/datagram-socket.ts";
+import type { SimulatedNetwork } from "../network/simulated-network.ts";
+import type { SimulatedEndpoint } from "../network/simulated-wire.ts";
+import type { SeededRandom } from "../random/seeded-random.ts";
+import type { EventLoop } from "./event-loop.ts";
+import type { MachineClock } from "./machine-clock.ts";
 
 /** Options of a machine and of all processes that run on it. */
 export interface ProcessOptions {

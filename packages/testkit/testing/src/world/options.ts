@@ -8,13 +8,13 @@ import {
   optional,
   rule,
 } from "@octopii/common";
-import { type DiskOptions, diskTable } from "../disk/options.js";
-import { createOptionsError } from "../errors.js";
-import { type MemoryTransportLimits, transportTable } from "../memory-transport/options.js";
-import { type LinkOptions, linkTable } from "../network/options.js";
-import type { Seed } from "../random/seeded-random.js";
-import type { MicrotaskMode } from "./runner.js";
-import type { TraceRecord } from "./trace.js";
+import { type DiskOptions, diskTable } from "../disk/options.ts";
+import { createOptionsError } from "../errors.ts";
+import { type MemoryTransportLimits, transportTable } from "../memory-transport/options.ts";
+import { type LinkOptions, linkTable } from "../network/options.ts";
+import type { Seed } from "../random/seeded-random.ts";
+import type { MicrotaskMode } from "./runner.ts";
+import type { TraceRecord } from "./trace.ts";
 
 /** Options of {@link createSimulation}. */
 export interface SimulationOptions {

@@ -1,7 +1,7 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
-import type { EventLoop } from "./event-loop.js";
-import type { MachineClock } from "./machine-clock.js";
-import type { Lifetime } from "./simulated-event.js";
+import type { EventLoop } from "./event-loop.ts";
+import type { MachineClock } from "./machine-clock.ts";
+import type { Lifetime } from "./simulated-event.ts";
 
 const noopTimer: Timer = { cancel: () => undefined };
 

@@ -1,6 +1,6 @@
-import { TestingError } from "../errors.js";
-import { getMicrotaskDrain, runInMacrotask } from "../io/microtask-drain.js";
-import type { EventLoop } from "./event-loop.js";
+import { TestingError } from "../errors.ts";
+import { getMicrotaskDrain, runInMacrotask } from "../io/microtask-drain.ts";
+import type { EventLoop } from "./event-loop.ts";
 
 /** How microtasks are run between events. */
 export type MicrotaskMode = "auto" | "portable";

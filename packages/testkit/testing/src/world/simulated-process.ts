@@ -1,18 +1,18 @@
 import { boolean, checkOptions, OptionValidator, oneOf } from "@octopii/common";
 import type { Clock, FileSystem, Scheduler, Transport } from "@octopii/interfaces";
-import { DiskFileSystem } from "../disk/disk-file-system.js";
-import type { DiskDevice, PowerLossOptions, SimulatedDisk } from "../disk/simulated-disk.js";
-import { createOptionsError, TestingError } from "../errors.js";
-import type { MemoryConnection } from "../memory-transport/memory-connection.js";
-import { openTransport } from "../memory-transport/memory-transport.js";
-import type { MemoryTransportLimits } from "../memory-transport/options.js";
-import { DatagramSocket } from "../network/datagram-socket.js";
-import type { NetworkFault } from "../network/simulated-network.js";
-import type { SeededRandom } from "../random/seeded-random.js";
-import type { Machine } from "./machine.js";
-import { ProcessClock } from "./machine-clock.js";
-import { ProcessScheduler } from "./process-scheduler.js";
-import { Lifetime, type LifetimeState } from "./simulated-event.js";
+import { DiskFileSystem } from "../disk/disk-file-system.ts";
+import type { DiskDevice, PowerLossOptions, SimulatedDisk } from "../disk/simulated-disk.ts";
+import { createOptionsError, TestingError } from "../errors.ts";
+import type { MemoryConnection } from "../memory-transport/memory-connection.ts";
+import { openTransport } from "../memory-transport/memory-transport.ts";
+import type { MemoryTransportLimits } from "../memory-transport/options.ts";
+import { DatagramSocket } from "../network/datagram-socket.ts";
+import type { NetworkFault } from "../network/simulated-network.ts";
+import type { SeededRandom } from "../random/seeded-random.ts";
+import type { Machine } from "./machine.ts";
+import { ProcessClock } from "./machine-clock.ts";
+import { ProcessScheduler } from "./process-scheduler.ts";
+import { Lifetime, type LifetimeState } from "./simulated-event.ts";
 
 /**
  * One incarnation of a process, with all the dependencies that its code needs. The machine (name,

@@ -1,4 +1,4 @@
-import { hashText } from "../random/seeded-random.js";
+import { hashText } from "../random/seeded-random.ts";
 
 /** One trace record. It can be serialised as a line of NDJSON. */
 export interface TraceRecord {

@@ -10,22 +10,22 @@ import {
   withMethods,
 } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import { DiskDevice } from "../disk/simulated-disk.js";
-import { TestingError } from "../errors.js";
-import type { Endpoint } from "../memory-transport/endpoint.js";
-import { NetworkRegistry } from "../memory-transport/memory-network.js";
-import { SimulatedNetwork } from "../network/simulated-network.js";
-import { SimulatedWire } from "../network/simulated-wire.js";
-import { createRandom, type SeededRandom } from "../random/seeded-random.js";
-import { EventLoop } from "./event-loop.js";
-import type { Machine, ProcessOptions, WorldContext } from "./machine.js";
-import { MachineClock, ProcessClock } from "./machine-clock.js";
-import { resolveSimulationOptions, type SimulationOptions } from "./options.js";
-import { ProcessScheduler } from "./process-scheduler.js";
-import { Runner } from "./runner.js";
-import { Lifetime } from "./simulated-event.js";
-import { SimulatedProcess } from "./simulated-process.js";
-import { Trace } from "./trace.js";
+import { DiskDevice } from "../disk/simulated-disk.ts";
+import { TestingError } from "../errors.ts";
+import type { Endpoint } from "../memory-transport/endpoint.ts";
+import { NetworkRegistry } from "../memory-transport/memory-network.ts";
+import { SimulatedNetwork } from "../network/simulated-network.ts";
+import { SimulatedWire } from "../network/simulated-wire.ts";
+import { createRandom, type SeededRandom } from "../random/seeded-random.ts";
+import { EventLoop } from "./event-loop.ts";
+import type { Machine, ProcessOptions, WorldContext } from "./machine.ts";
+import { MachineClock, ProcessClock } from "./machine-clock.ts";
+import { resolveSimulationOptions, type SimulationOptions } from "./options.ts";
+import { ProcessScheduler } from "./process-scheduler.ts";
+import { Runner } from "./runner.ts";
+import { Lifetime } from "./simulated-event.ts";
+import { SimulatedProcess } from "./simulated-process.ts";
+import { Trace } from "./trace.ts";
 
 const aGoal = rule(
   "a time or a function",

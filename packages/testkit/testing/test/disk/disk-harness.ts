@@ -6,7 +6,7 @@ import {
   type SimulatedDisk,
   type SimulatedProcess,
   type World,
-} from "../../src/index.js";
+} from "../../src/index.ts";
 
 /** One simulated machine with a disk. The async helpers run the world until they complete. */
 export class DiskHarness {

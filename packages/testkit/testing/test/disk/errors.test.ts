@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { createSimulation, type TraceRecord } from "../../src/index.js";
+import { createSimulation, type TraceRecord } from "../../src/index.ts";
 
 it("records an injected fault in the trace", async () => {
   const records: TraceRecord[] = [];

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { DiskHarness } from "./disk-harness.js";
+import { DiskHarness } from "./disk-harness.ts";
 
 describe("failed fsync", () => {
   test("rejects once, may drop the covered writes, and succeeds on retry", async () => {

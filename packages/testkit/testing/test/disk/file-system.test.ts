@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { DiskHarness } from "./disk-harness.js";
+import { DiskHarness } from "./disk-harness.ts";
 
 describe("files", () => {
   test("supports write, read, truncate and size", async () => {

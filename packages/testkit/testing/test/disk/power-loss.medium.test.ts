@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { DiskHarness } from "./disk-harness.js";
+import { DiskHarness } from "./disk-harness.ts";
 
 /** Runs `body` for `count` seeds and returns how often each outcome occurred. */
 async function outcomes(

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { pageBytes, SparseBytes } from "../../src/disk/sparse-bytes.js";
-import { createRandom } from "../../src/index.js";
+import { pageBytes, SparseBytes } from "../../src/disk/sparse-bytes.ts";
+import { createRandom } from "../../src/index.ts";
 
 test("matches a plain array across writes, resizes and clones", () => {
   const random = createRandom(1);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { createManualTime } from "../../src/index.js";
+import { createManualTime } from "../../src/index.ts";
 
 describe("createManualTime", () => {
   test("runs timers by due time, then by creation order, then runs turns", () => {

@@ -1,6 +1,6 @@
 import type { Connection, ConnectionClose, Stream, StreamClose } from "@octopii/interfaces";
 import { expect, test } from "vitest";
-import { createRandom, createSimulation, type World } from "../../src/index.js";
+import { createRandom, createSimulation, type World } from "../../src/index.ts";
 
 async function connected(
   seed = 5,

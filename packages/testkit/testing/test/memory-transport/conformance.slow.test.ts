@@ -1,14 +1,14 @@
 import type { PeerIdentity } from "@octopii/interfaces";
 import { describe, test } from "vitest";
-import { createMemoryNetwork, createMemoryTransport } from "../../src/index.js";
+import { createMemoryNetwork, createMemoryTransport } from "../../src/index.ts";
 import {
   rejectionReason,
   type TransportFixture,
   type TransportRequirements,
   testTransport,
-} from "../../src/transport-conformance/index.js";
-import { createPeerFactory, identify } from "./peer-factory.js";
-import { realClock, realScheduler } from "./real-time.js";
+} from "../../src/transport-conformance/index.ts";
+import { createPeerFactory, identify } from "./peer-factory.ts";
+import { realClock, realScheduler } from "./real-time.ts";
 
 const serverIdentity: PeerIdentity = { name: "server", cluster: "test", nodeId: 1 };
 const clientIdentity: PeerIdentity = { name: "client", cluster: null, nodeId: null };

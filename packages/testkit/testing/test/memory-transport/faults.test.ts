@@ -1,6 +1,6 @@
 import type { Connection, ConnectionClose, Stream } from "@octopii/interfaces";
 import { describe, expect, test } from "vitest";
-import { createSimulation, type SimulationOptions, type World } from "../../src/index.js";
+import { createSimulation, type SimulationOptions, type World } from "../../src/index.ts";
 
 interface Harness {
   readonly world: World;

@@ -1,6 +1,6 @@
 import type { Connection, Identification, PeerIdentity } from "@octopii/interfaces";
 import { describe, expect, test } from "vitest";
-import { createManualTime, createMemoryNetwork, createMemoryTransport } from "../../src/index.js";
+import { createManualTime, createMemoryNetwork, createMemoryTransport } from "../../src/index.ts";
 
 const alice: PeerIdentity = { name: "alice", cluster: "c", nodeId: 1 };
 const bob: PeerIdentity = { name: "bob", cluster: "c", nodeId: 2 };

@@ -1,5 +1,5 @@
 import type { Identify, PeerIdentity, Transport } from "@octopii/interfaces";
-import type { TransportFixture } from "../../src/transport-conformance/index.js";
+import type { TransportFixture } from "../../src/transport-conformance/index.ts";
 
 /** Stands in for the check of a signature, which an identity in memory does not have. */
 export const identify: Identify = ([leaf]) => {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { createSimulation, type SimulationOptions, type World } from "../../src/index.js";
+import { createSimulation, type SimulationOptions, type World } from "../../src/index.ts";
 import {
   rejectionReason,
   type TransportRequirements,
   testTransport,
-} from "../../src/transport-conformance/index.js";
-import { createPeerFactory, identify } from "./peer-factory.js";
+} from "../../src/transport-conformance/index.ts";
+import { createPeerFactory, identify } from "./peer-factory.ts";
 
 const serverIdentity = { name: "server", cluster: "simulated", nodeId: 1 };
 const clientIdentity = { name: "client", cluster: "simulated", nodeId: 2 };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { createSimulation, type LinkOptions, type World } from "../../src/index.js";
-import { maxDatagramBytes } from "../../src/network/datagram-socket.js";
+import { createSimulation, type LinkOptions, type World } from "../../src/index.ts";
+import { maxDatagramBytes } from "../../src/network/datagram-socket.ts";
 
 /** Creates three machines and records each datagram that they receive, with its arrival time. */
 function createHarness(seed: number | string, network: LinkOptions = {}) {

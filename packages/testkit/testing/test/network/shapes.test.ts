@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { createSimulation, type NetworkFault, type World } from "../../src/index.js";
-import { maxDatagramBytes } from "../../src/network/datagram-socket.js";
-import type { SimulatedNetwork } from "../../src/network/simulated-network.js";
+import { createSimulation, type NetworkFault, type World } from "../../src/index.ts";
+import { maxDatagramBytes } from "../../src/network/datagram-socket.ts";
+import type { SimulatedNetwork } from "../../src/network/simulated-network.ts";
 
 const hosts = ["a", "b", "c", "d", "e"];
 

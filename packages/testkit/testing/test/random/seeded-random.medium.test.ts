@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { createRandom } from "../../src/index.js";
+import { createRandom } from "../../src/index.ts";
 
 function draw(seed: number | string, count = 8): number[] {
   const random = createRandom(seed);

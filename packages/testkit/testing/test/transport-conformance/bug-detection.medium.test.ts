@@ -1,12 +1,12 @@
 import type { Connection, Stream, Transport } from "@octopii/interfaces";
 import { describe, expect, test } from "vitest";
-import { createSimulation } from "../../src/index.js";
+import { createSimulation } from "../../src/index.ts";
 import {
   rejectionReason,
   type TransportRequirements,
   testTransport,
-} from "../../src/transport-conformance/index.js";
-import { createPeerFactory, identify } from "../memory-transport/peer-factory.js";
+} from "../../src/transport-conformance/index.ts";
+import { createPeerFactory, identify } from "../memory-transport/peer-factory.ts";
 
 const identity = (name: string) => ({ name, cluster: "test", nodeId: null });
 

@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Connection } from "@octopii/interfaces";
 import { expect, test } from "vitest";
-import { createSimulation, type SimulatedProcess } from "../../src/index.js";
+import { createSimulation, type SimulatedProcess } from "../../src/index.ts";
 
 // V8's optimizing compilers sometimes keep objects that the program can no longer reach. These
 // flags affect the whole process, and only a "mocked" test file has a process of its own.

@@ -2,8 +2,8 @@ import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { describe, expect, test } from "vitest";
-import type { TraceRecord } from "../../src/index.js";
-import { runScenario, type ScenarioResult } from "./scenario.js";
+import type { TraceRecord } from "../../src/index.ts";
+import { runScenario, type ScenarioResult } from "./scenario.ts";
 
 const run = promisify(execFile);
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { createSimulation, type SimulatedProcess, type World } from "../../src/index.js";
+import { createSimulation, type SimulatedProcess, type World } from "../../src/index.ts";
 
 function begin(): { world: World; process: SimulatedProcess } {
   const world = createSimulation({ seed: 1 });

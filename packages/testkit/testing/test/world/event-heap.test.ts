@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { EventHeap } from "../../src/world/event-heap.js";
-import { Lifetime, SimulatedEvent } from "../../src/world/simulated-event.js";
+import { EventHeap } from "../../src/world/event-heap.ts";
+import { Lifetime, SimulatedEvent } from "../../src/world/simulated-event.ts";
 
 const lifetime = new Lifetime("test", 0);
 const kind = "test";

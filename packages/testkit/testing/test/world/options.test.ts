@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { createSimulation } from "../../src/index.js";
+import { createSimulation } from "../../src/index.ts";
 
 it("reports all invalid and unknown simulation options together", () => {
   const options = {

@@ -1,3 +1,3 @@
-import { runScenario } from "./scenario.js";
+import { runScenario } from "./scenario.ts";
 
 process.stdout.write(JSON.stringify(await runScenario(process.argv[2] ?? "")));

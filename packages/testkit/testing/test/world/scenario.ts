@@ -4,8 +4,8 @@ import {
   type SimulatedProcess,
   type TraceRecord,
   type World,
-} from "../../src/index.js";
-import type { MicrotaskMode } from "../../src/world/runner.js";
+} from "../../src/index.ts";
+import type { MicrotaskMode } from "../../src/world/runner.ts";
 
 /** The outcome of one run of the scenario. */
 export interface ScenarioResult {

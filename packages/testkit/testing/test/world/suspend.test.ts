@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createSimulation } from "../../src/index.js";
+import { createSimulation } from "../../src/index.ts";
 
 test("stops the monotonic clock and timers, but not wall time, while suspended", async () => {
   const world = createSimulation({ seed: 1 });

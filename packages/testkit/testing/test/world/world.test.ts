@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { createSimulation, isTestingError, type TraceRecord } from "../../src/index.js";
+import { createSimulation, isTestingError, type TraceRecord } from "../../src/index.ts";
 
 describe("virtual time", () => {
   test("advances from event to event and stops at the requested time", async () => {

@@ -3,12 +3,12 @@ import {
   frameHeaderBytes,
   recordHeaderBytes,
   segmentHeaderBytes,
-} from "../../format/format.js";
-import { FrameScanner } from "../../recovery/frame-scanner.js";
-import { ScanWindow } from "../../recovery/scan-window.js";
-import { findTornWrite } from "../../recovery/torn-write.js";
-import { FrameRecords } from "../../write/frame-records.js";
-import { type CorruptSegment, findRecord, readRecordEnd, readRecords } from "./record-search.js";
+} from "../../format/format.ts";
+import { FrameScanner } from "../../recovery/frame-scanner.ts";
+import { ScanWindow } from "../../recovery/scan-window.ts";
+import { findTornWrite } from "../../recovery/torn-write.ts";
+import { FrameRecords } from "../../write/frame-records.ts";
+import { type CorruptSegment, findRecord, readRecordEnd, readRecords } from "./record-search.ts";
 
 /** An unreadable region. */
 export interface Unread {

@@ -1,21 +1,21 @@
 import { toDataView } from "@octopii/common";
-import { nullIfCorrupt } from "../../errors.js";
-import { withFile } from "../../files.js";
-import { isSame } from "../../format/bytes.js";
-import { logIdBytes, segmentHeaderBytes, segmentName } from "../../format/format.js";
-import type { CleanShutdownMarker } from "../../format/marker.js";
-import { checksumAt, logIdAt, type SegmentHeader } from "../../format/segment-header.js";
-import { minSegmentBytes } from "../../options.js";
-import { LogReader } from "../../read/log-reader.js";
-import type { SegmentFiles } from "../../read/segment-files.js";
-import type { LogDirectory } from "../../recovery/directory.js";
-import { readShutdownMarker } from "../../recovery/recovery.js";
-import { loadSegmentMetadata, readHeader } from "../../recovery/segment-metadata.js";
-import { readLoss, type UnacceptedLoss } from "../../recovery/unaccepted-loss.js";
-import { EntryTable } from "../../state/entry-table.js";
-import { readCorruptSegment, type SegmentEnd, type Unread } from "./read-corrupt-segment.js";
-import { replacingRecords, Salvage } from "./salvage.js";
-import type { LogContents, RepairReport } from "./types.js";
+import { nullIfCorrupt } from "../../errors.ts";
+import { withFile } from "../../files.ts";
+import { isSame } from "../../format/bytes.ts";
+import { logIdBytes, segmentHeaderBytes, segmentName } from "../../format/format.ts";
+import type { CleanShutdownMarker } from "../../format/marker.ts";
+import { checksumAt, logIdAt, type SegmentHeader } from "../../format/segment-header.ts";
+import { minSegmentBytes } from "../../options.ts";
+import { LogReader } from "../../read/log-reader.ts";
+import type { SegmentFiles } from "../../read/segment-files.ts";
+import type { LogDirectory } from "../../recovery/directory.ts";
+import { readShutdownMarker } from "../../recovery/recovery.ts";
+import { loadSegmentMetadata, readHeader } from "../../recovery/segment-metadata.ts";
+import { readLoss, type UnacceptedLoss } from "../../recovery/unaccepted-loss.ts";
+import { EntryTable } from "../../state/entry-table.ts";
+import { readCorruptSegment, type SegmentEnd, type Unread } from "./read-corrupt-segment.ts";
+import { replacingRecords, Salvage } from "./salvage.ts";
+import type { LogContents, RepairReport } from "./types.ts";
 
 /** What remains of a log. */
 interface DamagedLog extends Pick<RepairReport, "lost" | "moved" | "otherLosses"> {

@@ -1,14 +1,14 @@
 import { toDataView } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
-import { readBytes } from "../../files.js";
+import { readBytes } from "../../files.ts";
 import {
   firstFooterType,
   isCursorType,
   maxTopicRecordBytes,
   RecordType,
   recordHeaderBytes,
-} from "../../format/format.js";
-import type { Hasher } from "../../format/hasher.js";
+} from "../../format/format.ts";
+import type { Hasher } from "../../format/hasher.ts";
 import {
   decodeCursorRecord,
   decodeTopicRecord,
@@ -18,9 +18,9 @@ import {
   recordTopic,
   recordType,
   verifyRecord,
-} from "../../format/record-codec.js";
-import type { ScanWindow } from "../../recovery/scan-window.js";
-import type { FrameRecords } from "../../write/frame-records.js";
+} from "../../format/record-codec.ts";
+import type { ScanWindow } from "../../recovery/scan-window.ts";
+import type { FrameRecords } from "../../write/frame-records.ts";
 
 /** A segment that may be corrupt. */
 export interface CorruptSegment {

@@ -1,16 +1,16 @@
 import { aFunction, anObject, aPath, boolean, checkDecision, checkOptions } from "@octopii/common";
 import type { FileLock } from "@octopii/interfaces";
 import { systemRandom } from "@octopii/system";
-import { asWalrusError, type WalrusError } from "../../errors.js";
-import { logIdBytes, unacceptedLossName } from "../../format/format.js";
-import { SegmentFiles } from "../../read/segment-files.js";
-import { checkNoPendingRepair, lockLog } from "../../recovery/directory.js";
-import { removeIfExists } from "../../write/atomic-file.js";
-import { checkToolArguments, listLog } from "../log-directory.js";
-import { Replayer } from "../replay.js";
-import { readDamagedLog } from "./read-damaged-log.js";
-import { replaceLog, resumeReplacement } from "./replace-log.js";
-import type { RepairDependencies, RepairOptions, RepairReport } from "./types.js";
+import { asWalrusError, type WalrusError } from "../../errors.ts";
+import { logIdBytes, unacceptedLossName } from "../../format/format.ts";
+import { SegmentFiles } from "../../read/segment-files.ts";
+import { checkNoPendingRepair, lockLog } from "../../recovery/directory.ts";
+import { removeIfExists } from "../../write/atomic-file.ts";
+import { checkToolArguments, listLog } from "../log-directory.ts";
+import { Replayer } from "../replay.ts";
+import { readDamagedLog } from "./read-damaged-log.ts";
+import { replaceLog, resumeReplacement } from "./replace-log.ts";
+import type { RepairDependencies, RepairOptions, RepairReport } from "./types.ts";
 
 const optionRules = {
   dryRun: boolean,

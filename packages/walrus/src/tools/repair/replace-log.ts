@@ -1,15 +1,15 @@
-import { readBytes, withFile, writeAndSync } from "../../files.js";
+import { readBytes, withFile, writeAndSync } from "../../files.ts";
 import {
   isLogFileName,
   isTemporaryName,
   pendingRepairName,
   shutdownMarkerName,
   stagedSuffix,
-} from "../../format/format.js";
-import type { LogDirectory } from "../../recovery/directory.js";
-import { removeIfExists } from "../../write/atomic-file.js";
-import { type NewLog, stageLog } from "./stage-log.js";
-import type { RepairReport } from "./types.js";
+} from "../../format/format.ts";
+import type { LogDirectory } from "../../recovery/directory.ts";
+import { removeIfExists } from "../../write/atomic-file.ts";
+import { type NewLog, stageLog } from "./stage-log.ts";
+import type { RepairReport } from "./types.ts";
 
 const reportName = "report.json";
 

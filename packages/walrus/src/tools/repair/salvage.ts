@@ -1,12 +1,12 @@
-import { isCursorType, RecordType } from "../../format/format.js";
-import type { CursorRecord, TopicDeclaration } from "../../format/record-codec.js";
-import { getPlaces, type UnacceptedLoss } from "../../recovery/unaccepted-loss.js";
-import { LogState } from "../../state/log-state.js";
-import type { TopicIndex } from "../../state/topic-index.js";
-import type { IndexRange } from "../../types.js";
-import type { FrameRecords } from "../../write/frame-records.js";
-import { summarizeCursors, type TopicSummary } from "../replay.js";
-import type { LostEntries, MovedEntries } from "./types.js";
+import { isCursorType, RecordType } from "../../format/format.ts";
+import type { CursorRecord, TopicDeclaration } from "../../format/record-codec.ts";
+import { getPlaces, type UnacceptedLoss } from "../../recovery/unaccepted-loss.ts";
+import { LogState } from "../../state/log-state.ts";
+import type { TopicIndex } from "../../state/topic-index.ts";
+import type { IndexRange } from "../../types.ts";
+import type { FrameRecords } from "../../write/frame-records.ts";
+import { summarizeCursors, type TopicSummary } from "../replay.ts";
+import type { LostEntries, MovedEntries } from "./types.ts";
 
 interface SalvagedTopic {
   readonly topic: TopicIndex;

@@ -1,6 +1,6 @@
 import { DirectLogFiles } from "@octopii/system";
-import { WalrusError } from "../../errors.js";
-import { writeAndSync } from "../../files.js";
+import { WalrusError } from "../../errors.ts";
+import { writeAndSync } from "../../files.ts";
 import {
   ackFormatVersion,
   FrameKind,
@@ -9,14 +9,14 @@ import {
   shutdownMarkerName,
   stagedSuffix,
   unacceptedLossName,
-} from "../../format/format.js";
-import { encodeCleanShutdownMarker } from "../../format/marker.js";
-import type { LogDirectory } from "../../recovery/directory.js";
-import { encodeLoss, type UnacceptedLoss } from "../../recovery/unaccepted-loss.js";
-import { LogState } from "../../state/log-state.js";
-import { FrameBuilder } from "../../write/frame-builder.js";
-import { SegmentWriter } from "../../write/segment-writer.js";
-import type { LogContents } from "./types.js";
+} from "../../format/format.ts";
+import { encodeCleanShutdownMarker } from "../../format/marker.ts";
+import type { LogDirectory } from "../../recovery/directory.ts";
+import { encodeLoss, type UnacceptedLoss } from "../../recovery/unaccepted-loss.ts";
+import { LogState } from "../../state/log-state.ts";
+import { FrameBuilder } from "../../write/frame-builder.ts";
+import { SegmentWriter } from "../../write/segment-writer.ts";
+import type { LogContents } from "./types.ts";
 
 const maxFrameBytes = 1024 * 1024;
 const maxFrameEntries = 1024;

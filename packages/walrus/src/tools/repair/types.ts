@@ -1,7 +1,7 @@
 import type { Random } from "@octopii/interfaces";
-import type { IndexRange, ReadOptions } from "../../types.js";
-import type { Progress, ToolDependencies } from "../log-directory.js";
-import type { TopicSummary } from "../replay.js";
+import type { IndexRange, ReadOptions } from "../../types.ts";
+import type { Progress, ToolDependencies } from "../log-directory.ts";
+import type { TopicSummary } from "../replay.ts";
 
 /** The topics and entries that a repair copies into the new log. */
 export interface LogContents {

@@ -3,7 +3,7 @@
  * normally. Prints the results as JSON. Run it with a low `ulimit -n`. Argument: the directory.
  */
 import { closeSync, openSync } from "node:fs";
-import { openWalrus, type WalrusError } from "../../../src/index.js";
+import { openWalrus, type WalrusError } from "../../../src/index.ts";
 
 const options = { directory: process.argv[2] ?? "", segmentBytes: 4096 };
 

@@ -4,7 +4,7 @@
  * length, and `write` or `read`.
  */
 import { rm } from "node:fs/promises";
-import { openWalrus } from "../../../src/index.js";
+import { openWalrus } from "../../../src/index.ts";
 
 const [directory = "", length = "", step] = process.argv.slice(2);
 const options = { directory, maxRecordBytes: Number(length) };

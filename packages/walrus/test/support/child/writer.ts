@@ -3,8 +3,8 @@
  * acknowledgement before its next append. Argument: the directory.
  */
 import { writeSync } from "node:fs";
-import { openWalrus } from "../../../src/index.js";
-import { createEntry } from "../writer-entries.js";
+import { openWalrus } from "../../../src/index.ts";
+import { createEntry } from "../writer-entries.ts";
 
 const pause = new Int32Array(new SharedArrayBuffer(4));
 const log = await openWalrus({ directory: process.argv[2] ?? "", segmentBytes: 64 * 1024 });

@@ -6,7 +6,7 @@ import {
   type Trailer,
   toDataView,
   type Xxh64,
-} from "./segment.js";
+} from "./segment.ts";
 
 /** A topic as packages/walrus/FORMAT.md defines it. */
 export interface FormatTopic {

@@ -1,8 +1,8 @@
-import { hexadecimal as hex } from "../describe.js";
-import type { LogLine } from "../printer.js";
-import { listMembers, type Message } from "../raft.js";
-import type { ReplicaView } from "../replica-view.js";
-import { debug, type Event, info, warn } from "./levels.js";
+import { hexadecimal as hex } from "../describe.ts";
+import type { LogLine } from "../printer.ts";
+import { listMembers, type Message } from "../raft.ts";
+import type { ReplicaView } from "../replica-view.ts";
+import { debug, type Event, info, warn } from "./levels.ts";
 
 export const voteMessageNames = { preVote: "MsgPreVote", vote: "MsgVote" } as const;
 

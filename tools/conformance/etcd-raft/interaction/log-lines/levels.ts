@@ -1,5 +1,5 @@
-import type { LogLine } from "../printer.js";
-import type { TraceEvent } from "../raft.js";
+import type { LogLine } from "../printer.ts";
+import type { TraceEvent } from "../raft.ts";
 
 /** A trace event of the given type. */
 export type Event<Type extends TraceEvent["type"]> = TraceEvent & { readonly type: Type };

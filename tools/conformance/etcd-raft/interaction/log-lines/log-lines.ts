@@ -1,9 +1,9 @@
-import { describeConfiguration } from "../../describe.js";
-import { hexadecimal as hex } from "../describe.js";
-import { getTypeName } from "../envelope.js";
-import type { LogLine } from "../printer.js";
-import type { Message, TraceEvent } from "../raft.js";
-import type { ReplicaView } from "../replica-view.js";
+import { describeConfiguration } from "../../describe.ts";
+import { hexadecimal as hex } from "../describe.ts";
+import { getTypeName } from "../envelope.ts";
+import type { LogLine } from "../printer.ts";
+import type { Message, TraceEvent } from "../raft.ts";
+import type { ReplicaView } from "../replica-view.ts";
 import {
   countedLines,
   describeVerdict,
@@ -11,9 +11,9 @@ import {
   timeoutNowLines,
   transferLines,
   voteMessageNames,
-} from "./elections.js";
-import { info, warn } from "./levels.js";
-import { membershipLines } from "./membership.js";
+} from "./elections.ts";
+import { info, warn } from "./levels.ts";
+import { membershipLines } from "./membership.ts";
 import {
   appendMismatchLine,
   appendRejectedLine,
@@ -21,7 +21,7 @@ import {
   messageLines,
   progressLine,
   truncateLines,
-} from "./replication.js";
+} from "./replication.ts";
 
 /**
  * Returns the lines that etcd logs where our core traces `event`.

@@ -1,9 +1,9 @@
-import { describeConfiguration } from "../../describe.js";
-import { describeChange, hexadecimal as hex } from "../describe.js";
-import type { LogLine } from "../printer.js";
-import type { TraceEvent } from "../raft.js";
-import type { ReplicaView } from "../replica-view.js";
-import { type Event, info, warn } from "./levels.js";
+import { describeConfiguration } from "../../describe.ts";
+import { describeChange, hexadecimal as hex } from "../describe.ts";
+import type { LogLine } from "../printer.ts";
+import type { TraceEvent } from "../raft.ts";
+import type { ReplicaView } from "../replica-view.ts";
+import { type Event, info, warn } from "./levels.ts";
 
 export function membershipLines(event: TraceEvent, view: ReplicaView): LogLine[] {
   const id = hex(view.id);

@@ -1,8 +1,8 @@
-import { describeProgress, hexadecimal as hex, roleNames } from "../describe.js";
-import { getTypeName } from "../envelope.js";
-import type { LogLine } from "../printer.js";
-import type { ReplicaView } from "../replica-view.js";
-import { debug, type Event, info, warn } from "./levels.js";
+import { describeProgress, hexadecimal as hex, roleNames } from "../describe.ts";
+import { getTypeName } from "../envelope.ts";
+import type { LogLine } from "../printer.ts";
+import type { ReplicaView } from "../replica-view.ts";
+import { debug, type Event, info, warn } from "./levels.ts";
 
 export function truncateLines(
   { index, existingTerm, newTerm }: Event<"truncate">,

@@ -1,8 +1,8 @@
-import type { Arguments } from "../arguments.js";
-import type { Command } from "../commands.js";
-import { describeEntry } from "../describe.js";
-import type { Environment } from "../environment.js";
-import type { ScenarioNode } from "../scenario-node.js";
+import type { Arguments } from "../arguments.ts";
+import type { Command } from "../commands.ts";
+import { describeEntry } from "../describe.ts";
+import type { Environment } from "../environment.ts";
+import type { ScenarioNode } from "../scenario-node.ts";
 
 /**
  * `assert leader=ID`, `assert leader=0`, `assert commit id=ID index=N`,

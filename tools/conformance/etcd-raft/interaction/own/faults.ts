@@ -1,13 +1,13 @@
-import type { Arguments } from "../arguments.js";
-import type { Command } from "../commands.js";
+import type { Arguments } from "../arguments.ts";
+import type { Command } from "../commands.ts";
 import {
   describeEntry,
   describeEnvelope,
   describeHardState,
   describeSnapshot,
-} from "../describe.js";
-import { type Envelope, isLocal } from "../envelope.js";
-import type { Environment } from "../environment.js";
+} from "../describe.ts";
+import { type Envelope, isLocal } from "../envelope.ts";
+import type { Environment } from "../environment.ts";
 
 /** Commands that inject node and network faults. */
 export const faultCommands: Readonly<Record<string, Command>> = {

@@ -1,7 +1,7 @@
-import { addNodes, ownAddNodesOptions } from "../add-nodes.js";
-import { type Command, etcdCommands } from "../commands.js";
-import { assertCommand } from "./assertions.js";
-import { faultCommands } from "./faults.js";
+import { addNodes, ownAddNodesOptions } from "../add-nodes.ts";
+import { type Command, etcdCommands } from "../commands.ts";
+import { assertCommand } from "./assertions.ts";
+import { faultCommands } from "./faults.ts";
 
 /**
  * Creates the commands of our own scenarios: etcd's commands plus faults, assertions, reads and

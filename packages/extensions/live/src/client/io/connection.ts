@@ -1,5 +1,5 @@
-import type { Failure, Line, Query } from "../../protocol.js";
-import { type Endpoint, readEvents } from "./read-events.js";
+import type { Failure, Line, Query } from "../../protocol.ts";
+import { type Endpoint, readEvents } from "./read-events.ts";
 
 /** Queries by the ID of their subscription. */
 export type Queries = ReadonlyMap<string, Query>;

@@ -1,7 +1,7 @@
-import type { Query } from "../../protocol.js";
-import type { LiveState } from "../live-state.js";
-import type { Subscriptions } from "../subscriptions.js";
-import { type BatchingClient, notifyBeforePaint } from "./notify-before-paint.js";
+import type { Query } from "../../protocol.ts";
+import type { LiveState } from "../live-state.ts";
+import type { Subscriptions } from "../subscriptions.ts";
+import { type BatchingClient, notifyBeforePaint } from "./notify-before-paint.ts";
 
 /**
  * The parts of TanStack Query 5 that a live query uses, so that this package need not import it.

@@ -1,4 +1,4 @@
-import { type Failure, isTemporaryStatus, keepAliveMs, type Line } from "../../protocol.js";
+import { type Failure, isTemporaryStatus, keepAliveMs, type Line } from "../../protocol.ts";
 
 type HeaderValues = Readonly<Record<string, string>>;
 

@@ -1,5 +1,5 @@
-import { Connection, type LiveEvent, type Queries } from "./connection.js";
-import type { Endpoint } from "./read-events.js";
+import { Connection, type LiveEvent, type Queries } from "./connection.ts";
+import type { Endpoint } from "./read-events.ts";
 
 /** A tab's queries, and the tab that is to request them. */
 interface Announcement {

@@ -1,6 +1,6 @@
 import { createHmac, randomUUID } from "node:crypto";
 import type { LiveBudget } from "@octopii/common";
-import type { EventStream } from "./event-stream.js";
+import type { EventStream } from "./event-stream.ts";
 
 /** The memory of one caller. */
 export interface CallerMemory {

@@ -1,6 +1,6 @@
 import { onAbort, orAborted } from "@octopii/common";
-import { keepAliveMs, type Line } from "../../protocol.js";
-import { onShutdown } from "./shutdown.js";
+import { keepAliveMs, type Line } from "../../protocol.ts";
+import { onShutdown } from "./shutdown.ts";
 
 const encoder = new TextEncoder();
 /** Bounds what an ended stream still holds for a browser that does not read. */

@@ -6,11 +6,11 @@ import {
   onAbort,
 } from "@octopii/common";
 import { TRPCError } from "@trpc/server";
-import { encodeValue, type Failure, type Line } from "../../protocol.js";
-import type { Call } from "../read-queries.js";
-import { toFailure } from "../to-failure.js";
-import type { CallerMemory } from "./callers.js";
-import type { EventStream } from "./event-stream.js";
+import { encodeValue, type Failure, type Line } from "../../protocol.ts";
+import type { Call } from "../read-queries.ts";
+import { toFailure } from "../to-failure.ts";
+import type { CallerMemory } from "./callers.ts";
+import type { EventStream } from "./event-stream.ts";
 
 /** What the queries of one request share. */
 export interface GroupContext {

@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { decodeValue, encodeValue, valueLimits } from "./values.js";
+import { decodeValue, encodeValue, valueLimits } from "./values.ts";
 
 /** Far below the codec's limit. A cycle reaches it too. */
 const maxDepth = 32;

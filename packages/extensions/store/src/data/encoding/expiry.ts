@@ -1,4 +1,4 @@
-import { asBuffer } from "./rows.js";
+import { asBuffer } from "./rows.ts";
 
 // The stored value of a row with a TTL is a marker byte, the log time of its expiry (f64), and the
 // CBOR. If the TTL is its table's default, the log time of the write (f64) follows the expiry.

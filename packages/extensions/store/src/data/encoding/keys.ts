@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
 import { formatValue } from "@octopii/common";
-import { createTooLargeError, createValueError, type StoreError } from "../../definition/errors.js";
-import type { Key, Selection } from "../../definition/table.js";
+import { createTooLargeError, createValueError, type StoreError } from "../../definition/errors.ts";
+import type { Key, Selection } from "../../definition/table.ts";
 
 // A row key is the table's name, a zero byte, and the key. Each part of the key starts with a tag:
 // - a number is 8 bytes of IEEE 754, transformed so that byte order is numeric order;

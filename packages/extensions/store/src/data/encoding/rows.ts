@@ -1,4 +1,4 @@
-import { endOfKeys, maxKeyBytes } from "./keys.js";
+import { endOfKeys, maxKeyBytes } from "./keys.ts";
 
 // Entries and snapshots encode a row as: key length (u16), value length (u32), key, value. A CBOR
 // value is never empty, so a length of 0 marks a deletion.

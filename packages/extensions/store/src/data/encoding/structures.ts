@@ -1,8 +1,8 @@
 import { createStoredCodec } from "@octopii/core/internal";
 import type { CborCodec } from "@octopii/rpc";
-import { withoutExpiry } from "./expiry.js";
-import { decodeKey, encodeKey, getTableName } from "./keys.js";
-import { decodeValue, encodeValue, valueLimits } from "./values.js";
+import { withoutExpiry } from "./expiry.ts";
+import { decodeKey, encodeKey, getTableName } from "./keys.ts";
+import { decodeValue, encodeValue, valueLimits } from "./values.ts";
 
 // A structure is the list of a row's top-level field names. A row refers to it by its ID, instead
 // of repeating the names. Each is a row of `$structures`, keyed by the table and the ID. It is

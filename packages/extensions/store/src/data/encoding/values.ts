@@ -1,7 +1,7 @@
 import { describeCause } from "@octopii/common";
 import { createStoredCodec } from "@octopii/core/internal";
 import type { Codec } from "@octopii/rpc";
-import { createValueError } from "../../definition/errors.js";
+import { createValueError } from "../../definition/errors.ts";
 
 /** The limits bound the stack and the memory that decoding one value needs. */
 export const valueLimits = { maxDepth: 256, maxItems: 1_000_000 } as const;

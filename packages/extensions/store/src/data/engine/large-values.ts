@@ -1,4 +1,4 @@
-import { Block, SlabPool } from "./slab-pool.js";
+import { Block, SlabPool } from "./slab-pool.ts";
 
 /** A block's size is rounded up to one of this many sizes between two powers of two. */
 const sizesPerDoubling = 16;

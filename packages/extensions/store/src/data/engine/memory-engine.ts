@@ -1,9 +1,9 @@
-import type { Engine } from "./engine.js";
-import { LargeValues } from "./large-values.js";
-import { maxInlineBytes, Page, pageBytes } from "./page.js";
-import { RowHints } from "./row-hints.js";
-import { SlabPool } from "./slab-pool.js";
-import { createTree } from "./tree.js";
+import type { Engine } from "./engine.ts";
+import { LargeValues } from "./large-values.ts";
+import { maxInlineBytes, Page, pageBytes } from "./page.ts";
+import { RowHints } from "./row-hints.ts";
+import { SlabPool } from "./slab-pool.ts";
+import { createTree } from "./tree.ts";
 
 /**
  * Stores rows in a B+ tree of pages. A page packs many rows into one buffer outside the JavaScript

@@ -1,4 +1,4 @@
-import { Block } from "./slab-pool.js";
+import { Block } from "./slab-pool.ts";
 
 export const pageBytes: number = 16 * 1024;
 /** Larger values are stored outside the page, so that any two rows fit in one page. */

@@ -1,6 +1,6 @@
 import { hashText } from "@octopii/common";
-import type { Page } from "./page.js";
-import type { SlabPool } from "./slab-pool.js";
+import type { Page } from "./page.ts";
+import type { SlabPool } from "./slab-pool.ts";
 
 /** The low bits of a hint hold the index of a row. A page has fewer than 4,096 rows. */
 const indexBits = 12;

@@ -1,8 +1,8 @@
-import type { IndexDefinition } from "../../definition/define-table.js";
-import { StoreError } from "../../definition/errors.js";
-import type { IndexStatus } from "../../definition/table.js";
-import { encodeKey } from "../encoding/keys.js";
-import { decodeValue } from "../encoding/values.js";
+import type { IndexDefinition } from "../../definition/define-table.ts";
+import { StoreError } from "../../definition/errors.ts";
+import type { IndexStatus } from "../../definition/table.ts";
+import { encodeKey } from "../encoding/keys.ts";
+import { decodeValue } from "../encoding/values.ts";
 
 /**
  * An index as recorded in the catalog. Every write to the table updates it, even while it is still

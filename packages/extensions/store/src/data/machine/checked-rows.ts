@@ -1,9 +1,9 @@
 import { createFastHashBytes, describeCause, hashText } from "@octopii/common";
 import loadXxhash from "xxhash-wasm";
-import { createUnavailableError } from "../../definition/errors.js";
-import { endOfKeys } from "../encoding/keys.js";
-import { countRows, type Engine, type EngineReader, peekRow } from "../engine/engine.js";
-import { type Row, RowSnapshots } from "./row-snapshots.js";
+import { createUnavailableError } from "../../definition/errors.ts";
+import { endOfKeys } from "../encoding/keys.ts";
+import { countRows, type Engine, type EngineReader, peekRow } from "../engine/engine.ts";
+import { type Row, RowSnapshots } from "./row-snapshots.ts";
 
 /** What one call of `scrub` reads: about 3,000 small rows, in a few milliseconds. */
 const scrubBytes = 512 * 1024;

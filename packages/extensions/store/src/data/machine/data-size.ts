@@ -1,5 +1,5 @@
-import type { Write } from "../encoding/rows.js";
-import { type EngineReader, peekRow } from "../engine/engine.js";
+import type { Write } from "../encoding/rows.ts";
+import { type EngineReader, peekRow } from "../engine/engine.ts";
 
 // Defines the data size that the quota limits. It counts the application's rows with their index
 // entries and expiries, the inputs of timers, jobs and dead letters, and idempotency keys. Other

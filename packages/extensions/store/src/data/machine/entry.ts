@@ -1,4 +1,4 @@
-import { asBuffer, measureRow, readRow, type Write, writeRow } from "../encoding/rows.js";
+import { asBuffer, measureRow, readRow, type Write, writeRow } from "../encoding/rows.ts";
 
 /** The writes of one transaction, in order. A key may occur more than once. */
 export interface EntryTransaction {

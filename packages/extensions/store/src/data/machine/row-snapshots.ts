@@ -1,5 +1,5 @@
-import { endOfKeys, getPrefixRange, getTableName } from "../encoding/keys.js";
-import { type Engine, peekRow } from "../engine/engine.js";
+import { endOfKeys, getPrefixRange, getTableName } from "../encoding/keys.ts";
+import { type Engine, peekRow } from "../engine/engine.ts";
 
 export type Row = [string, Uint8Array];
 

@@ -8,8 +8,8 @@ import {
   rowHeaderBytes,
   type Write,
   writeRow,
-} from "../encoding/rows.js";
-import type { RowsSnapshot } from "./checked-rows.js";
+} from "../encoding/rows.ts";
+import type { RowsSnapshot } from "./checked-rows.ts";
 
 /** A snapshot is all rows in key order. */
 export interface StoreSnapshot {

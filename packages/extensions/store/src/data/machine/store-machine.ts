@@ -2,26 +2,26 @@ import { concatBytes, describeCause, getErrorCode, readU32, writeU32 } from "@oc
 import { Rejection, type StatePersistence } from "@octopii/core";
 import type { EmbeddedStateMachine, StateIntegrity } from "@octopii/core/internal";
 import type { Logger } from "@octopii/interfaces";
-import { encodeKey } from "../encoding/keys.js";
+import { encodeKey } from "../encoding/keys.ts";
 import {
   getStructureOwner,
   readStructures,
   type Structures,
   validateRows,
-} from "../encoding/structures.js";
-import { encodeValue, readValue } from "../encoding/values.js";
-import { type Engine, noRows } from "../engine/engine.js";
-import { type Catalog, catalogKey, decodeCatalog } from "./catalog.js";
-import { CheckedRows, hashRow } from "./checked-rows.js";
-import { measureChange } from "./data-size.js";
+} from "../encoding/structures.ts";
+import { encodeValue, readValue } from "../encoding/values.ts";
+import { type Engine, noRows } from "../engine/engine.ts";
+import { type Catalog, catalogKey, decodeCatalog } from "./catalog.ts";
+import { CheckedRows, hashRow } from "./checked-rows.ts";
+import { measureChange } from "./data-size.ts";
 import {
   decodeEntry,
   encodeEntry,
   type RequestSummary,
   type StoreEntry,
   writesAny,
-} from "./entry.js";
-import { readSnapshot, type SnapshotTime, type StoreSnapshot, writeSnapshot } from "./snapshot.js";
+} from "./entry.ts";
+import { readSnapshot, type SnapshotTime, type StoreSnapshot, writeSnapshot } from "./snapshot.ts";
 
 const discardedResult = Uint8Array.of(0);
 const appliedResult = Uint8Array.of(1);

@@ -1,8 +1,8 @@
 import { formatValue } from "@octopii/common";
-import { createValueError } from "../../definition/errors.js";
-import type { Key } from "../../definition/table.js";
-import { encodeKey, endOfKeys, numberTag, stringTag, tupleTag } from "../encoding/keys.js";
-import { dateTag, falseTag, trueTag } from "./index-entries.js";
+import { createValueError } from "../../definition/errors.ts";
+import type { Key } from "../../definition/table.ts";
+import { encodeKey, endOfKeys, numberTag, stringTag, tupleTag } from "../encoding/keys.ts";
+import { dateTag, falseTag, trueTag } from "./index-entries.ts";
 
 /** A type of key or indexed value. Its encodings start with a tag in `from <= tag < to`. */
 interface FieldType {

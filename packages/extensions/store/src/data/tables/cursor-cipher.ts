@@ -1,7 +1,7 @@
 import { createCipheriv, createHmac, timingSafeEqual } from "node:crypto";
-import { encodeKey } from "../encoding/keys.js";
-import { readValue } from "../encoding/values.js";
-import type { RowAccess } from "./row-access.js";
+import { encodeKey } from "../encoding/keys.ts";
+import { readValue } from "../encoding/values.ts";
+import type { RowAccess } from "./row-access.ts";
 
 /** The row with the store's {@link CursorSecret}. */
 export const cursorSecretKey: string = encodeKey("$settings", "cursorSecret");

@@ -1,17 +1,17 @@
 import { isDeepStrictEqual, types } from "node:util";
 import { forbidPromises, hasFields, isKept } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import { StoreError } from "../../definition/errors.js";
-import { runSchema } from "../../definition/validate.js";
-import { getTableName } from "../encoding/keys.js";
-import type { Structures } from "../encoding/structures.js";
-import { decodeValue, encodeValue } from "../encoding/values.js";
-import type { StoredBackfill } from "../machine/catalog.js";
-import { hashRowSchema } from "./hash-schema.js";
-import { getProgressKey } from "./index-entries.js";
-import { isList, listStripped } from "./inspect-row.js";
-import { addTable, type RowAccess, type RowTarget, updateCatalog } from "./row-access.js";
-import { hasSameValues } from "./validate-row.js";
+import { StoreError } from "../../definition/errors.ts";
+import { runSchema } from "../../definition/validate.ts";
+import { getTableName } from "../encoding/keys.ts";
+import type { Structures } from "../encoding/structures.ts";
+import { decodeValue, encodeValue } from "../encoding/values.ts";
+import type { StoredBackfill } from "../machine/catalog.ts";
+import { hashRowSchema } from "./hash-schema.ts";
+import { getProgressKey } from "./index-entries.ts";
+import { isList, listStripped } from "./inspect-row.ts";
+import { addTable, type RowAccess, type RowTarget, updateCatalog } from "./row-access.ts";
+import { hasSameValues } from "./validate-row.ts";
 
 // A write stores the schema's output, so only a row that other code has written can lack a default.
 // Until a backfill has written those rows, each read adds their defaults.

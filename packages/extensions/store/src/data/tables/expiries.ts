@@ -1,8 +1,8 @@
-import { createTooLargeError } from "../../definition/errors.js";
-import { type Expiry, readExpiry } from "../encoding/expiry.js";
-import { decodeKey, encodeKey, encodePart, getPrefixRange, maxKeyBytes } from "../encoding/keys.js";
-import type { Catalog, DefaultTtl } from "../machine/catalog.js";
-import { addTable, type RowAccess, updateCatalog } from "./row-access.js";
+import { createTooLargeError } from "../../definition/errors.ts";
+import { type Expiry, readExpiry } from "../encoding/expiry.ts";
+import { decodeKey, encodeKey, encodePart, getPrefixRange, maxKeyBytes } from "../encoding/keys.ts";
+import type { Catalog, DefaultTtl } from "../machine/catalog.ts";
+import { addTable, type RowAccess, updateCatalog } from "./row-access.ts";
 
 // A row with its table's default TTL expires only when the code that wrote it and the definitions
 // of all members agree. Reads compute that time from the catalog, so a deploy rewrites no row.

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { objectOrEmpty } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import { cacheKeys, listFillers } from "./list-fillers.js";
+import { cacheKeys, listFillers } from "./list-fillers.ts";
 
 type HashSchema = (schema: StandardSchema | undefined) => string;
 

@@ -1,14 +1,14 @@
 import { createHash } from "node:crypto";
 import { types } from "node:util";
 import { formatValue } from "@octopii/common";
-import type { IndexValue } from "../../definition/define-table.js";
+import type { IndexValue } from "../../definition/define-table.ts";
 import {
   createTooLargeError,
   createValueError,
   isStoreError,
   type StoreError,
-} from "../../definition/errors.js";
-import type { IndexStatus } from "../../definition/table.js";
+} from "../../definition/errors.ts";
+import type { IndexStatus } from "../../definition/table.ts";
 import {
   decodeKey,
   encodePart,
@@ -16,11 +16,11 @@ import {
   getTableName,
   indexTablePrefix,
   maxKeyBytes,
-} from "../encoding/keys.js";
-import { readValue } from "../encoding/values.js";
-import { declarersKey, type StoredIndex } from "../machine/catalog.js";
-import { getRowExpiry } from "./expiries.js";
-import type { RowAccess } from "./row-access.js";
+} from "../encoding/keys.ts";
+import { readValue } from "../encoding/values.ts";
+import { declarersKey, type StoredIndex } from "../machine/catalog.ts";
+import { getRowExpiry } from "./expiries.ts";
+import type { RowAccess } from "./row-access.ts";
 
 // Each index is a system table with three kinds of rows:
 // - An entry for each indexed row, or for each item of its array. Its key is the row's values,

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { createTooLargeError, StoreError } from "../../definition/errors.js";
-import { endOfKeys } from "../encoding/keys.js";
-import type { StoredIndex } from "../machine/catalog.js";
-import { awaitRow, type FilledRow, fillDefaults, getBackfill } from "./defaults.js";
+import { createTooLargeError, StoreError } from "../../definition/errors.ts";
+import { endOfKeys } from "../encoding/keys.ts";
+import type { StoredIndex } from "../machine/catalog.ts";
+import { awaitRow, type FilledRow, fillDefaults, getBackfill } from "./defaults.ts";
 import {
   encodeValues,
   formatRowKey,
@@ -11,9 +11,9 @@ import {
   listClaims,
   listEntries,
   toRowKey,
-} from "./index-entries.js";
-import { mayHaveDefault } from "./may-have-default.js";
-import type { RowAccess, RowTarget } from "./row-access.js";
+} from "./index-entries.ts";
+import { mayHaveDefault } from "./may-have-default.ts";
+import type { RowAccess, RowTarget } from "./row-access.ts";
 
 // An index lists a row that lacks a new default under a missing value, until a backfill writes the
 // default. These checks make a call wait if such a row would change its result. Other calls go on.

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { hasFields } from "@octopii/common";
-import { createValueError } from "../../definition/errors.js";
+import { createValueError } from "../../definition/errors.ts";
 
 type Fields = Record<string, unknown>;
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { hasFields, isKept, type Path } from "@octopii/common";
-import { createIssuesError } from "../../definition/validate.js";
-import { getRowExpiry } from "./expiries.js";
+import { createIssuesError } from "../../definition/validate.ts";
+import { getRowExpiry } from "./expiries.ts";
 import {
   inspectRow,
   inspectStoredRow,
@@ -10,8 +10,8 @@ import {
   listFields,
   listStripped,
   toPattern,
-} from "./inspect-row.js";
-import type { RowAccess, RowTarget } from "./row-access.js";
+} from "./inspect-row.ts";
+import type { RowAccess, RowTarget } from "./row-access.ts";
 
 const repairRemedy =
   "The stored row does not fit the schema either. Repair it in this write, delete it, or deploy a schema that accepts it.";

@@ -1,4 +1,4 @@
-import type { Transaction } from "./transaction.js";
+import type { Transaction } from "./transaction.ts";
 
 /**
  * The limit on leaders in a row that crash or step down while running the same work, such as a

@@ -1,6 +1,6 @@
 import { keepWrite, type WriteKeeper } from "@octopii/common";
-import type { TableBinding } from "../../data/tables/row-range.js";
-import type { ReadTransaction } from "./transaction.js";
+import type { TableBinding } from "../../data/tables/row-range.ts";
+import type { ReadTransaction } from "./transaction.ts";
 
 const transactionOf = Symbol("transaction");
 

@@ -1,6 +1,6 @@
 import { describeCause, objectOrEmpty, TurnShortcut, toHex } from "@octopii/common";
 import type { Clock, Outcome, Random, Scheduler } from "@octopii/interfaces";
-import { maxToleratedGrowthBytes, maxToleratedStepBytes } from "../../data/machine/data-size.js";
+import { maxToleratedGrowthBytes, maxToleratedStepBytes } from "../../data/machine/data-size.ts";
 import {
   type EntryTransaction,
   encodeEntry,
@@ -9,13 +9,13 @@ import {
   type RequestSummary,
   type StoreEntry,
   transactionHeaderBytes,
-} from "../../data/machine/entry.js";
-import { isDiscarded, type StoreMachine } from "../../data/machine/store-machine.js";
-import { createUnavailableError, StoreError } from "../../definition/errors.js";
-import { FairQueue, type Queued } from "./fair-queue.js";
-import { Overlay } from "./overlay.js";
-import type { StoreClock } from "./store-clock.js";
-import { reservedFlow, Transaction } from "./transaction.js";
+} from "../../data/machine/entry.ts";
+import { isDiscarded, type StoreMachine } from "../../data/machine/store-machine.ts";
+import { createUnavailableError, StoreError } from "../../definition/errors.ts";
+import { FairQueue, type Queued } from "./fair-queue.ts";
+import { Overlay } from "./overlay.ts";
+import type { StoreClock } from "./store-clock.ts";
+import { reservedFlow, Transaction } from "./transaction.ts";
 
 /**
  * The most transactions that may wait. Further ones fail with `BUSY`. Those in the caller's flow

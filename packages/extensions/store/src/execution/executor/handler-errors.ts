@@ -6,8 +6,8 @@ import {
   StoreError,
   type StoreErrorCode,
   StoreRejection,
-} from "../../definition/errors.js";
-import { isRejection } from "../../definition/store.js";
+} from "../../definition/errors.ts";
+import { isRejection } from "../../definition/store.ts";
 
 /** Runs a handler, and converts its errors, and a rejection that it returns, for the caller. */
 export function convertErrors(subject: string, run: () => unknown): unknown {

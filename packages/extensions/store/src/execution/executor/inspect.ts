@@ -1,12 +1,12 @@
-import { decodeKey, getTableName } from "../../data/encoding/keys.js";
-import { readStructures } from "../../data/encoding/structures.js";
-import type { EngineReader } from "../../data/engine/engine.js";
-import { catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
-import type { ReadonlyDatabase } from "../../definition/context.js";
-import type { ModuleDefinition } from "../../definition/definition.js";
-import type { TypesOf } from "../../definition/store.js";
-import type { Key } from "../../definition/table.js";
-import { ReadTransaction } from "./transaction.js";
+import { decodeKey, getTableName } from "../../data/encoding/keys.ts";
+import { readStructures } from "../../data/encoding/structures.ts";
+import type { EngineReader } from "../../data/engine/engine.ts";
+import { catalogKey, decodeCatalog } from "../../data/machine/catalog.ts";
+import type { ReadonlyDatabase } from "../../definition/context.ts";
+import type { ModuleDefinition } from "../../definition/definition.ts";
+import type { TypesOf } from "../../definition/store.ts";
+import type { Key } from "../../definition/table.ts";
+import { ReadTransaction } from "./transaction.ts";
 
 /**
  * Returns a live, read-only view of the tables in an engine, for tests and tools. It has no limit

@@ -1,11 +1,11 @@
-import { getPrefixRange, getTableName } from "../../data/encoding/keys.js";
-import type { Write } from "../../data/encoding/rows.js";
-import { readStructures, type Structures } from "../../data/encoding/structures.js";
-import { countRows, type EngineReader, peekRow } from "../../data/engine/engine.js";
-import { createTree, scanTree, type Tree } from "../../data/engine/tree.js";
-import { type Catalog, catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
-import { timeOffsetKey } from "../../data/machine/store-machine.js";
-import type { RowSource } from "../../data/tables/row-access.js";
+import { getPrefixRange, getTableName } from "../../data/encoding/keys.ts";
+import type { Write } from "../../data/encoding/rows.ts";
+import { readStructures, type Structures } from "../../data/encoding/structures.ts";
+import { countRows, type EngineReader, peekRow } from "../../data/engine/engine.ts";
+import { createTree, scanTree, type Tree } from "../../data/engine/tree.ts";
+import { type Catalog, catalogKey, decodeCatalog } from "../../data/machine/catalog.ts";
+import { timeOffsetKey } from "../../data/machine/store-machine.ts";
+import type { RowSource } from "../../data/tables/row-access.ts";
 
 /** Returns the source for rows that belong to no running node. It has their current catalog. */
 export const toRowSource = (rows: EngineReader): RowSource => ({

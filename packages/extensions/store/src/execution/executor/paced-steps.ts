@@ -1,6 +1,6 @@
 import type { Clock } from "@octopii/interfaces";
-import type { Executor } from "./executor.js";
-import type { Transaction } from "./transaction.js";
+import type { Executor } from "./executor.ts";
+import type { Transaction } from "./transaction.ts";
 
 /** A step takes a few milliseconds, so one in this time leaves most of it to other work. */
 const msPerStep = 100;

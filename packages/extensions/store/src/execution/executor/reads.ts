@@ -1,8 +1,8 @@
 import type { Node, QueryOptions } from "@octopii/core";
-import type { StoreMachine } from "../../data/machine/store-machine.js";
-import type { RowSource } from "../../data/tables/row-access.js";
-import type { StoreClock } from "./store-clock.js";
-import { ReadTransaction } from "./transaction.js";
+import type { StoreMachine } from "../../data/machine/store-machine.ts";
+import type { RowSource } from "../../data/tables/row-access.ts";
+import type { StoreClock } from "./store-clock.ts";
+import { ReadTransaction } from "./transaction.ts";
 
 const emptyQuery = new Uint8Array(0);
 

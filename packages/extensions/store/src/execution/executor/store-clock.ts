@@ -1,7 +1,7 @@
 import type { Clock } from "@octopii/interfaces";
-import { encodeValue } from "../../data/encoding/values.js";
-import { type Head, type StoreMachine, timeOffsetKey } from "../../data/machine/store-machine.js";
-import type { Transaction } from "./transaction.js";
+import { encodeValue } from "../../data/encoding/values.ts";
+import { type Head, type StoreMachine, timeOffsetKey } from "../../data/machine/store-machine.ts";
+import type { Transaction } from "./transaction.ts";
 
 /** If log time is ahead of the cluster time by at most this, it pauses until that catches up. */
 const maxStandstillMs = 1_000;

@@ -6,8 +6,8 @@ import {
   watchAsyncContext,
 } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
-import { limitReads } from "../../data/tables/row-range.js";
-import type { ReadTransaction, Transaction } from "./transaction.js";
+import { limitReads } from "../../data/tables/row-range.ts";
+import type { ReadTransaction, Transaction } from "./transaction.ts";
 
 /** The time limit under {@link Watchdog.guard}. Blocking for longer would trigger an election. */
 export const maxGuardedMs = 1_000;

@@ -1,6 +1,6 @@
 import { onAbort } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
-import { StoreError } from "../../definition/errors.js";
+import { StoreError } from "../../definition/errors.ts";
 
 /** A batch that waits in a flow, or has started to run. */
 export interface Waiter {

@@ -1,6 +1,6 @@
-import { decodeValue, encodeInput, encodeValue } from "../../data/encoding/values.js";
-import { createTooLargeError, type StoreError } from "../../definition/errors.js";
-import { reservedFlow } from "../executor/transaction.js";
+import { decodeValue, encodeInput, encodeValue } from "../../data/encoding/values.ts";
+import { createTooLargeError, type StoreError } from "../../definition/errors.ts";
+import { reservedFlow } from "../executor/transaction.ts";
 
 /** A value in a batch: CBOR, or a primitive that needs no encoding of its own. */
 export type Packed = Uint8Array | number | boolean | null | undefined;

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
-import { encodeValue } from "../../data/encoding/values.js";
-import { StoreError } from "../../definition/errors.js";
-import type { ReadTransaction, Transaction } from "../executor/transaction.js";
-import { type Call, type Result, unpack } from "./batch.js";
+import { encodeValue } from "../../data/encoding/values.ts";
+import { StoreError } from "../../definition/errors.ts";
+import type { ReadTransaction, Transaction } from "../executor/transaction.ts";
+import { type Call, type Result, unpack } from "./batch.ts";
 
 /** How long a result stays stored under its idempotency key, in store time. */
 const keyRetentionMs = 24 * 60 * 60 * 1000;

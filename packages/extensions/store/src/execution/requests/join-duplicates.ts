@@ -1,4 +1,4 @@
-import type { Batch } from "./batch.js";
+import type { Batch } from "./batch.ts";
 
 /**
  * A pending response that reports its end through a callback. Calling `then` instead would allocate

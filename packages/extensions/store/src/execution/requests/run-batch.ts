@@ -1,10 +1,10 @@
 import type { Clock } from "@octopii/interfaces";
-import { createUnavailableError, isStoreError, mustWait } from "../../definition/errors.js";
-import { isRejection } from "../../definition/store.js";
-import type { Table } from "../../definition/table.js";
-import type { Handlers, RunAll } from "../executor/handlers.js";
-import type { ReadTransaction, Transaction } from "../executor/transaction.js";
-import type { Watchdog } from "../executor/watchdog.js";
+import { createUnavailableError, isStoreError, mustWait } from "../../definition/errors.ts";
+import { isRejection } from "../../definition/store.ts";
+import type { Table } from "../../definition/table.ts";
+import type { Handlers, RunAll } from "../executor/handlers.ts";
+import type { ReadTransaction, Transaction } from "../executor/transaction.ts";
+import type { Watchdog } from "../executor/watchdog.ts";
 import {
   type Batch,
   type BatchResponse,
@@ -15,9 +15,9 @@ import {
   type Result,
   safeBatchBytes,
   unpack,
-} from "./batch.js";
-import { runWithKey } from "./idempotency.js";
-import { encodeError } from "./wire-error.js";
+} from "./batch.ts";
+import { runWithKey } from "./idempotency.ts";
+import { encodeError } from "./wire-error.ts";
 
 /** Runs the handler of a command in a transaction. */
 export type RunCommand = (tx: Transaction, name: string, input: unknown) => unknown;

@@ -1,15 +1,15 @@
 import { describeCause } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
-import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.js";
+import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.ts";
 import {
   isOverloadRefusal,
   isStoreError,
   StoreError,
   type StoreErrorCode,
   StoreRejection,
-} from "../../definition/errors.js";
-import { isRejection } from "../../definition/store.js";
-import { isFailure, type Result } from "./batch.js";
+} from "../../definition/errors.ts";
+import { isRejection } from "../../definition/store.ts";
+import { isFailure, type Result } from "./batch.ts";
 
 /** An error as data. Stack traces stay on the node. */
 interface WireError {

@@ -1,13 +1,13 @@
 import { sleep } from "@octopii/common";
-import { encodeKey } from "../../data/encoding/keys.js";
-import { readValue } from "../../data/encoding/values.js";
-import type { EngineReader } from "../../data/engine/engine.js";
-import type { StoreDefinition } from "../../definition/definition.js";
-import { createRevisionError } from "../../definition/errors.js";
-import type { ReadTransaction } from "../../execution/executor/transaction.js";
-import { listManifests } from "../../schema/manifest.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import { type ChangePage, dropHistory, hasHistoryAfter } from "./history.js";
+import { encodeKey } from "../../data/encoding/keys.ts";
+import { readValue } from "../../data/encoding/values.ts";
+import type { EngineReader } from "../../data/engine/engine.ts";
+import type { StoreDefinition } from "../../definition/definition.ts";
+import { createRevisionError } from "../../definition/errors.ts";
+import type { ReadTransaction } from "../../execution/executor/transaction.ts";
+import { listManifests } from "../../schema/manifest.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import { type ChangePage, dropHistory, hasHistoryAfter } from "./history.ts";
 
 const defaultRetentionMs = 7 * 24 * 60 * 60 * 1000;
 const defaultResumeWindowMs = 24 * 60 * 60 * 1000;

@@ -10,12 +10,12 @@ import {
 } from "@octopii/common";
 import { isRetryable } from "@octopii/core/client";
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import { decodeValue } from "../../data/encoding/values.js";
-import { createUnavailableError, StoreError, toStoreError } from "../../definition/errors.js";
-import { isRejection } from "../../definition/store.js";
-import { decodeError } from "../../execution/requests/wire-error.js";
-import type { CallerRelease } from "../../schema/release.js";
-import type { Position, RawChange } from "./history.js";
+import { decodeValue } from "../../data/encoding/values.ts";
+import { createUnavailableError, StoreError, toStoreError } from "../../definition/errors.ts";
+import { isRejection } from "../../definition/store.ts";
+import { decodeError } from "../../execution/requests/wire-error.ts";
+import type { CallerRelease } from "../../schema/release.ts";
+import type { Position, RawChange } from "./history.ts";
 import {
   catchUpTimeoutMs,
   type FeedCommand,
@@ -28,7 +28,7 @@ import {
   maxSessionWatches,
   type OpenSession,
   type RawResult,
-} from "./messages.js";
+} from "./messages.ts";
 
 /** The dependencies of a {@link FeedClient}. */
 export interface FeedClientDependencies {

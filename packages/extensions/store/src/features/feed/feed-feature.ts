@@ -1,17 +1,17 @@
-import { writesAny } from "../../data/machine/entry.js";
-import { StoreError } from "../../definition/errors.js";
-import type { Transaction } from "../../execution/executor/transaction.js";
-import { purgeCommand } from "../../execution/requests/batch.js";
-import { listManifests } from "../../schema/manifest.js";
-import type { Feature, StoreParts } from "../../schema/store-parts.js";
-import { schemaKey } from "../../schema/stored-schema.js";
-import { expireHistory } from "./expire-history.js";
-import { Feed } from "./feed.js";
-import { FeedSession } from "./feed-session.js";
-import { dropHistory, recordChanges, setHistoryLimit } from "./history.js";
-import { LiveQueryRunner } from "./live-queries.js";
-import type { OpenSession } from "./messages.js";
-import { getClusterId, recoveryKey, skipLostRevisions } from "./recovery.js";
+import { writesAny } from "../../data/machine/entry.ts";
+import { StoreError } from "../../definition/errors.ts";
+import type { Transaction } from "../../execution/executor/transaction.ts";
+import { purgeCommand } from "../../execution/requests/batch.ts";
+import { listManifests } from "../../schema/manifest.ts";
+import type { Feature, StoreParts } from "../../schema/store-parts.ts";
+import { schemaKey } from "../../schema/stored-schema.ts";
+import { expireHistory } from "./expire-history.ts";
+import { Feed } from "./feed.ts";
+import { FeedSession } from "./feed-session.ts";
+import { dropHistory, recordChanges, setHistoryLimit } from "./history.ts";
+import { LiveQueryRunner } from "./live-queries.ts";
+import type { OpenSession } from "./messages.ts";
+import { getClusterId, recoveryKey, skipLostRevisions } from "./recovery.ts";
 
 const maxLiveBytes = 512 * 1024 * 1024;
 

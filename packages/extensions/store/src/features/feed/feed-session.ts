@@ -1,10 +1,10 @@
 import { getErrorCode, type LiveBudget, onAbort } from "@octopii/common";
-import { createInputError, isStoreError } from "../../definition/errors.js";
-import { isRejection } from "../../definition/store.js";
-import { copyError, encodeError } from "../../execution/requests/wire-error.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import type { Feed } from "./feed.js";
-import type { LiveQueryRunner } from "./live-queries.js";
+import { createInputError, isStoreError } from "../../definition/errors.ts";
+import { isRejection } from "../../definition/store.ts";
+import { copyError, encodeError } from "../../execution/requests/wire-error.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import type { Feed } from "./feed.ts";
+import type { LiveQueryRunner } from "./live-queries.ts";
 import {
   type FeedCommand,
   type FeedMessage,
@@ -13,7 +13,7 @@ import {
   heartbeatMs,
   type LiveRequest,
   maxSessionWatches,
-} from "./messages.js";
+} from "./messages.ts";
 
 /** Produces the messages of a watch or a live query. */
 interface Source {

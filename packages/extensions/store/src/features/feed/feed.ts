@@ -1,9 +1,9 @@
 import { getErrorCode, getErrorMessage } from "@octopii/common";
-import { createRevisionError, createUnavailableError } from "../../definition/errors.js";
-import { createUnknownError } from "../../execution/executor/handler-errors.js";
-import { ReleaseGate } from "../../schema/release-gate.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import { checkResumeWindow } from "./expire-history.js";
+import { createRevisionError, createUnavailableError } from "../../definition/errors.ts";
+import { createUnknownError } from "../../execution/executor/handler-errors.ts";
+import { ReleaseGate } from "../../schema/release-gate.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import { checkResumeWindow } from "./expire-history.ts";
 import {
   type ChangePage,
   type Commit,
@@ -14,9 +14,9 @@ import {
   type Position,
   type RawChange,
   readChanges,
-} from "./history.js";
-import { catchUpTimeoutMs, type FeedRequest, heartbeatMs } from "./messages.js";
-import { RangeIndex } from "./range-index.js";
+} from "./history.ts";
+import { catchUpTimeoutMs, type FeedRequest, heartbeatMs } from "./messages.ts";
+import { RangeIndex } from "./range-index.ts";
 
 /** A watch on the node that serves it. */
 export interface Subscription {

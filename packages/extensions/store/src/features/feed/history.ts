@@ -1,18 +1,18 @@
-import { decodeKey, encodeKey, getPrefixRange, getTableName } from "../../data/encoding/keys.js";
-import { measureRow, type Write } from "../../data/encoding/rows.js";
-import { decodeValue } from "../../data/encoding/values.js";
-import type { EngineReader } from "../../data/engine/engine.js";
-import type { CheckedRows } from "../../data/machine/checked-rows.js";
+import { decodeKey, encodeKey, getPrefixRange, getTableName } from "../../data/encoding/keys.ts";
+import { measureRow, type Write } from "../../data/encoding/rows.ts";
+import { decodeValue } from "../../data/encoding/values.ts";
+import type { EngineReader } from "../../data/engine/engine.ts";
+import type { CheckedRows } from "../../data/machine/checked-rows.ts";
 import {
   decodeEntry,
   encodeEntry,
   type StoreEntry,
   transactionHeaderBytes,
-} from "../../data/machine/entry.js";
-import type { Head, HistorySummary } from "../../data/machine/store-machine.js";
-import { createRevisionError } from "../../definition/errors.js";
-import type { Transaction } from "../../execution/executor/transaction.js";
-import { checkNotLost } from "./recovery.js";
+} from "../../data/machine/entry.ts";
+import type { Head, HistorySummary } from "../../data/machine/store-machine.ts";
+import { createRevisionError } from "../../definition/errors.ts";
+import type { Transaction } from "../../execution/executor/transaction.ts";
+import { checkNotLost } from "./recovery.ts";
 
 // Each table has its own history, so that a busy table cannot evict the changes of a quiet one.
 // `$history` has one row for each log entry and table, keyed by the table and the last revision.

@@ -13,16 +13,16 @@ import {
   rule,
   text,
 } from "@octopii/common";
-import { decodeKey, getPrefixRange, validateBounds } from "../../data/encoding/keys.js";
-import { decodeValue, encodeInput } from "../../data/encoding/values.js";
-import { createTooLargeError } from "../../definition/errors.js";
-import type { LiveOptions, LiveResult } from "../../definition/live.js";
-import { aTableName } from "../../definition/rules.js";
-import type { Key } from "../../definition/table.js";
-import type { Change, WatchOptions, WatchProgress } from "../../definition/watch.js";
-import type { FeedClient } from "./feed-client.js";
-import type { Position } from "./history.js";
-import { type FeedRequest, maxLiveInputBytes } from "./messages.js";
+import { decodeKey, getPrefixRange, validateBounds } from "../../data/encoding/keys.ts";
+import { decodeValue, encodeInput } from "../../data/encoding/values.ts";
+import { createTooLargeError } from "../../definition/errors.ts";
+import type { LiveOptions, LiveResult } from "../../definition/live.ts";
+import { aTableName } from "../../definition/rules.ts";
+import type { Key } from "../../definition/table.ts";
+import type { Change, WatchOptions, WatchProgress } from "../../definition/watch.ts";
+import type { FeedClient } from "./feed-client.ts";
+import type { Position } from "./history.ts";
+import { type FeedRequest, maxLiveInputBytes } from "./messages.ts";
 
 type AnyOptions = WatchOptions<Key, boolean>;
 

@@ -1,11 +1,11 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import { createTooLargeError, StoreError } from "../../definition/errors.js";
+import { createTooLargeError, StoreError } from "../../definition/errors.ts";
 import {
   measureRequest,
   type Outcome,
   type QueryListener,
   type SharedQuery,
-} from "./shared-query.js";
+} from "./shared-query.ts";
 
 /** What a group needs from the runner. */
 interface LiveGroupOwner {

@@ -1,16 +1,16 @@
 import { isDeepStrictEqual } from "node:util";
 import { describeCause, type LiveBudget, watchAsyncContext } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
-import { asBuffer } from "../../data/encoding/rows.js";
-import { type Catalog, catalogKey } from "../../data/machine/catalog.js";
-import { type StoreEntry, writesAny } from "../../data/machine/entry.js";
-import { createHandlerError, mustWait, StoreError } from "../../definition/errors.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import { schemaKey } from "../../schema/stored-schema.js";
-import { GroupCaller, LiveGroup } from "./live-group.js";
-import type { LiveRequest, RawResult } from "./messages.js";
-import { RangeIndex } from "./range-index.js";
-import type { ReadSet } from "./read-set.js";
+import { asBuffer } from "../../data/encoding/rows.ts";
+import { type Catalog, catalogKey } from "../../data/machine/catalog.ts";
+import { type StoreEntry, writesAny } from "../../data/machine/entry.ts";
+import { createHandlerError, mustWait, StoreError } from "../../definition/errors.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import { schemaKey } from "../../schema/stored-schema.ts";
+import { GroupCaller, LiveGroup } from "./live-group.ts";
+import type { LiveRequest, RawResult } from "./messages.ts";
+import { RangeIndex } from "./range-index.ts";
+import type { ReadSet } from "./read-set.ts";
 import {
   checkRelease,
   createBehindError,
@@ -21,7 +21,7 @@ import {
   type RunOutcome,
   runLiveQuery,
   SharedQuery,
-} from "./shared-query.js";
+} from "./shared-query.ts";
 
 /** A group's outcomes, for the session that sends them. */
 interface GroupSubscription {

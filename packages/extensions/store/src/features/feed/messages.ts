@@ -1,5 +1,5 @@
-import type { CallerRelease } from "../../schema/release.js";
-import type { ChangePage, Position } from "./history.js";
+import type { CallerRelease } from "../../schema/release.ts";
+import type { ChangePage, Position } from "./history.ts";
 
 // All watches of a node or client share one session, which is a stream of commands and a stream of
 // messages. An idle watch therefore costs no timer, no message and no RPC call. Live queries share

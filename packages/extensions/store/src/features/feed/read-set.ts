@@ -1,5 +1,5 @@
-import { countRows, type EngineReader } from "../../data/engine/engine.js";
-import type { Catalog } from "../../data/machine/catalog.js";
+import { countRows, type EngineReader } from "../../data/engine/engine.ts";
+import type { Catalog } from "../../data/machine/catalog.ts";
 
 /** Passes reads on, and records the keys whose change could alter their results. */
 export class ReadSet implements EngineReader {

@@ -1,9 +1,9 @@
 import type { EmbeddedNode } from "@octopii/core/internal";
-import { encodeKey } from "../../data/encoding/keys.js";
-import { readValue } from "../../data/encoding/values.js";
-import type { EngineReader } from "../../data/engine/engine.js";
-import { createRevisionError } from "../../definition/errors.js";
-import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
+import { encodeKey } from "../../data/encoding/keys.ts";
+import { readValue } from "../../data/encoding/values.ts";
+import type { EngineReader } from "../../data/engine/engine.ts";
+import { createRevisionError } from "../../definition/errors.ts";
+import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.ts";
 
 /**
  * Converts a time to a revision that no store can have reached by then. Revisions remain safe

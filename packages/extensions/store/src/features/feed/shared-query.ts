@@ -1,17 +1,17 @@
-import { decodeValue, encodeValue } from "../../data/encoding/values.js";
-import type { Catalog } from "../../data/machine/catalog.js";
+import { decodeValue, encodeValue } from "../../data/encoding/values.ts";
+import type { Catalog } from "../../data/machine/catalog.ts";
 import {
   createTooLargeError,
   createUnavailableError,
   type StoreError,
-} from "../../definition/errors.js";
-import { isRejection } from "../../definition/store.js";
-import type { ReadTransaction } from "../../execution/executor/transaction.js";
-import { createResultSizeError } from "../../execution/requests/batch.js";
-import { encodeError } from "../../execution/requests/wire-error.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import type { LiveRequest, RawResult } from "./messages.js";
-import { ReadSet } from "./read-set.js";
+} from "../../definition/errors.ts";
+import { isRejection } from "../../definition/store.ts";
+import type { ReadTransaction } from "../../execution/executor/transaction.ts";
+import { createResultSizeError } from "../../execution/requests/batch.ts";
+import { encodeError } from "../../execution/requests/wire-error.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import type { LiveRequest, RawResult } from "./messages.ts";
+import { ReadSet } from "./read-set.ts";
 
 /** The result of a run as CBOR, or its error. */
 export type Outcome = { readonly result: Uint8Array } | { readonly error: unknown };

@@ -1,11 +1,11 @@
 import { aString, checkArgument, integer, oneOf, optional, rule } from "@octopii/common";
-import type { JobState } from "../../definition/jobs.js";
-import { objectWith } from "../../definition/rules.js";
-import type { Transaction } from "../../execution/executor/transaction.js";
-import { type JobAction, jobChanges } from "./job-changes.js";
-import { createUnknownJobError } from "./job-input.js";
-import { type JobHost, JobReader, type JobRow, JobWriter } from "./job-rows.js";
-import { aCursor, scanQueue } from "./job-table.js";
+import type { JobState } from "../../definition/jobs.ts";
+import { objectWith } from "../../definition/rules.ts";
+import type { Transaction } from "../../execution/executor/transaction.ts";
+import { type JobAction, jobChanges } from "./job-changes.ts";
+import { createUnknownJobError } from "./job-input.ts";
+import { type JobHost, JobReader, type JobRow, JobWriter } from "./job-rows.ts";
+import { aCursor, scanQueue } from "./job-table.ts";
 
 // A change to all jobs of a type is a series of bounded commands. The caller passes the progress
 // from each to the next, so the leader keeps no state, and the series continues across a failover.

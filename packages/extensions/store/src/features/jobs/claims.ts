@@ -1,28 +1,28 @@
-import { defaultPolicy, type JobPolicy, maxRetryDelayMs } from "../../definition/job-settings.js";
-import type { JobFailure, JobState } from "../../definition/jobs.js";
-import { getInputBytes, readJobInput, type StoredInput } from "./job-input.js";
+import { defaultPolicy, type JobPolicy, maxRetryDelayMs } from "../../definition/job-settings.ts";
+import type { JobFailure, JobState } from "../../definition/jobs.ts";
+import { getInputBytes, readJobInput, type StoredInput } from "./job-input.ts";
 import {
   countClaimable,
   type JobHost,
   type JobReader,
   type JobRow,
   type JobWriter,
-} from "./job-rows.js";
+} from "./job-rows.ts";
 import {
   type Claim,
   createResultError,
   type Lease,
   type Renewal,
   type Report,
-} from "./protocol.js";
-import { recordStarts } from "./rate-limit.js";
+} from "./protocol.ts";
+import { recordStarts } from "./rate-limit.ts";
 import {
   addStack,
   describeFailure,
   getCreationTime,
   getRetryDelayMs,
   otherReleaseDelayMs,
-} from "./shared.js";
+} from "./shared.ts";
 
 // How the leader starts, renews and ends the attempts of jobs. A claim counts the attempt before it
 // starts, so a job that crashes its worker is not retried forever.

@@ -1,21 +1,21 @@
 import { runDetached } from "@octopii/common";
 import type { Clock, Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
-import { encodeValue } from "../../data/encoding/values.js";
-import type { ModuleDefinition } from "../../definition/definition.js";
+import { encodeValue } from "../../data/encoding/values.ts";
+import type { ModuleDefinition } from "../../definition/definition.ts";
 import {
   createTooLargeError,
   isIndexBuilding,
   isOverloadRefusal,
   isStoreError,
   StoreError,
-} from "../../definition/errors.js";
-import type { JobDefinition, JobState } from "../../definition/jobs.js";
-import type { LiveOptions, LiveResult } from "../../definition/live.js";
-import type { CommandOptions } from "../../definition/store.js";
-import type { Tracing } from "../../definition/tracing.js";
-import type { CallLease } from "../../execution/requests/batch.js";
-import type { CallerRelease } from "../../schema/release.js";
-import { readJobInput, type StoredInput } from "./job-input.js";
+} from "../../definition/errors.ts";
+import type { JobDefinition, JobState } from "../../definition/jobs.ts";
+import type { LiveOptions, LiveResult } from "../../definition/live.ts";
+import type { CommandOptions } from "../../definition/store.ts";
+import type { Tracing } from "../../definition/tracing.ts";
+import type { CallLease } from "../../execution/requests/batch.ts";
+import type { CallerRelease } from "../../schema/release.ts";
+import { readJobInput, type StoredInput } from "./job-input.ts";
 import {
   aRetryDelay,
   type Claim,
@@ -26,8 +26,8 @@ import {
   maxProgressBytes,
   type Report,
   toCompleted,
-} from "./protocol.js";
-import { describeFailure, describeStack } from "./shared.js";
+} from "./protocol.ts";
+import { describeFailure, describeStack } from "./shared.ts";
 
 type Call = (name: string, input: unknown, options?: CommandOptions) => Promise<unknown>;
 

@@ -1,8 +1,8 @@
-import { cancelTimer, retryTimer } from "../timers/queue.js";
-import type { GroupRow } from "./job-groups.js";
-import { isFinished, type JobRow, type JobWriter } from "./job-rows.js";
-import { countStartsLeft } from "./rate-limit.js";
-import { deadLetterKeyPrefix, timerPrefix } from "./shared.js";
+import { cancelTimer, retryTimer } from "../timers/queue.ts";
+import type { GroupRow } from "./job-groups.ts";
+import { isFinished, type JobRow, type JobWriter } from "./job-rows.ts";
+import { countStartsLeft } from "./rate-limit.ts";
+import { deadLetterKeyPrefix, timerPrefix } from "./shared.ts";
 
 /** Changes one job. Returns false if the change does not apply to its state. */
 type JobChange = (writer: JobWriter, id: string, job: JobRow) => boolean;

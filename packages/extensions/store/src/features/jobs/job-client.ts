@@ -1,15 +1,15 @@
 import { anObject, anything, aSignal, aString, checkArgument, checkOptions } from "@octopii/common";
-import { decodeValue } from "../../data/encoding/values.js";
-import type { ModuleDefinition } from "../../definition/definition.js";
-import { isStoreError, StoreError } from "../../definition/errors.js";
-import type { EnqueueOptions, JobFailure, JobState, WorkerOptions } from "../../definition/jobs.js";
-import type { LiveOptions } from "../../definition/live.js";
-import type { CallOptions, CommandOptions, JobClient } from "../../definition/store.js";
-import type { CallerRelease } from "../../schema/release.js";
-import { type BulkRequest, type BulkResponse, checkBulkRequest } from "./bulk-change.js";
-import type { JobConnection } from "./job-attempt.js";
-import { JobWorker } from "./job-worker.js";
-import { expectDeduplicationMode } from "./shared.js";
+import { decodeValue } from "../../data/encoding/values.ts";
+import type { ModuleDefinition } from "../../definition/definition.ts";
+import { isStoreError, StoreError } from "../../definition/errors.ts";
+import type { EnqueueOptions, JobFailure, JobState, WorkerOptions } from "../../definition/jobs.ts";
+import type { LiveOptions } from "../../definition/live.ts";
+import type { CallOptions, CommandOptions, JobClient } from "../../definition/store.ts";
+import type { CallerRelease } from "../../schema/release.ts";
+import { type BulkRequest, type BulkResponse, checkBulkRequest } from "./bulk-change.ts";
+import type { JobConnection } from "./job-attempt.ts";
+import { JobWorker } from "./job-worker.ts";
+import { expectDeduplicationMode } from "./shared.ts";
 
 /** The result of the query `$jobs.ending` for a finished job. */
 interface Finished {

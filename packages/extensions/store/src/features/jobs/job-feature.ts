@@ -1,12 +1,12 @@
 import { anArray, checkArgument, onAbort } from "@octopii/common";
-import type { EnqueueOptions, JobSelection } from "../../definition/jobs.js";
-import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
-import { type CallLease, checkLeaseCommand, pollCommand } from "../../execution/requests/batch.js";
-import type { RunCommand } from "../../execution/requests/run-batch.js";
-import type { Feature, StoreParts } from "../../schema/store-parts.js";
-import { type BulkRequest, runBulkStep } from "./bulk-change.js";
-import { claimJobs, createBudget, endAttempt, findLeased, renewLease } from "./claims.js";
-import type { JobAction } from "./job-changes.js";
+import type { EnqueueOptions, JobSelection } from "../../definition/jobs.ts";
+import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.ts";
+import { type CallLease, checkLeaseCommand, pollCommand } from "../../execution/requests/batch.ts";
+import type { RunCommand } from "../../execution/requests/run-batch.ts";
+import type { Feature, StoreParts } from "../../schema/store-parts.ts";
+import { type BulkRequest, runBulkStep } from "./bulk-change.ts";
+import { claimJobs, createBudget, endAttempt, findLeased, renewLease } from "./claims.ts";
+import type { JobAction } from "./job-changes.ts";
 import {
   getCount,
   isFinished,
@@ -14,10 +14,10 @@ import {
   JobReader,
   type JobRow,
   JobWriter,
-} from "./job-rows.js";
-import { JobScheduler } from "./job-scheduler.js";
-import { Enqueuer, JobCommands, JobQueries } from "./job-table.js";
-import type { LongPolls } from "./long-polls.js";
+} from "./job-rows.ts";
+import { JobScheduler } from "./job-scheduler.ts";
+import { Enqueuer, JobCommands, JobQueries } from "./job-table.ts";
+import type { LongPolls } from "./long-polls.ts";
 import {
   aLease,
   aSyncRequest,
@@ -29,9 +29,9 @@ import {
   type SyncRequest,
   type SyncResponse,
   toCompleted,
-} from "./protocol.js";
-import { recordLeaderStart } from "./run-dead-letter-command.js";
-import { timerPrefix } from "./shared.js";
+} from "./protocol.ts";
+import { recordLeaderStart } from "./run-dead-letter-command.ts";
+import { timerPrefix } from "./shared.ts";
 
 const leaseList = listOf(aLease);
 

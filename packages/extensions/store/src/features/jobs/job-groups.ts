@@ -1,8 +1,8 @@
-import { encodeKey } from "../../data/encoding/keys.js";
-import { encodeValue, readValue } from "../../data/encoding/values.js";
-import type { JobGroup } from "../../definition/jobs.js";
-import type { Transaction } from "../../execution/executor/transaction.js";
-import { countStartsLeft, listOpenings, type RateState, recordStarts } from "./rate-limit.js";
+import { encodeKey } from "../../data/encoding/keys.ts";
+import { encodeValue, readValue } from "../../data/encoding/values.ts";
+import type { JobGroup } from "../../definition/jobs.ts";
+import type { Transaction } from "../../execution/executor/transaction.ts";
+import { countStartsLeft, listOpenings, type RateState, recordStarts } from "./rate-limit.ts";
 
 // A group admits its jobs in order, at most `concurrency` at a time. Only those enter the waiting
 // queue of their type, at its end, so groups take turns and a claim never scans a group's backlog.

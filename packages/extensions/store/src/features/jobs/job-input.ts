@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { formatValue, hasFields } from "@octopii/common";
-import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.js";
-import { hashSchema } from "../../data/tables/hash-schema.js";
-import type { ModuleDefinition } from "../../definition/definition.js";
-import { StoreError } from "../../definition/errors.js";
-import type { JobDefinition } from "../../definition/jobs.js";
-import { validate } from "../../definition/validate.js";
-import { type CallerRelease, formatRelease } from "../../schema/release.js";
+import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.ts";
+import { hashSchema } from "../../data/tables/hash-schema.ts";
+import type { ModuleDefinition } from "../../definition/definition.ts";
+import { StoreError } from "../../definition/errors.ts";
+import type { JobDefinition } from "../../definition/jobs.ts";
+import { validate } from "../../definition/validate.ts";
+import { type CallerRelease, formatRelease } from "../../schema/release.ts";
 
 // A job's input is decided when it is enqueued: the schema's output is stored, so a generated
 // default is the same on every attempt. A worker validates the raw input again, never the output,

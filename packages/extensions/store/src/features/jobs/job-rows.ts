@@ -1,24 +1,24 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Random } from "@octopii/interfaces";
-import { encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
-import { decodeValue, encodeValue, readValue } from "../../data/encoding/values.js";
-import type { ModuleDefinition } from "../../definition/definition.js";
-import type { JobPolicy } from "../../definition/job-settings.js";
-import type { JobFailure, JobState } from "../../definition/jobs.js";
-import type { ReadonlyTable } from "../../definition/table.js";
-import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
-import type { CallerRelease } from "../../schema/release.js";
-import type { ReleaseGate } from "../../schema/release-gate.js";
+import { encodeKey, getPrefixRange } from "../../data/encoding/keys.ts";
+import { decodeValue, encodeValue, readValue } from "../../data/encoding/values.ts";
+import type { ModuleDefinition } from "../../definition/definition.ts";
+import type { JobPolicy } from "../../definition/job-settings.ts";
+import type { JobFailure, JobState } from "../../definition/jobs.ts";
+import type { ReadonlyTable } from "../../definition/table.ts";
+import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.ts";
+import type { CallerRelease } from "../../schema/release.ts";
+import type { ReleaseGate } from "../../schema/release-gate.ts";
 import {
   countFreeSlots,
   findNextStart,
   type GroupLimits,
   type GroupRow,
   JobGroups,
-} from "./job-groups.js";
-import type { StoredInput } from "./job-input.js";
-import { countStartsLeft, type RateState } from "./rate-limit.js";
-import { inputsTable } from "./shared.js";
+} from "./job-groups.ts";
+import type { StoredInput } from "./job-input.ts";
+import { countStartsLeft, type RateState } from "./rate-limit.ts";
+import { inputsTable } from "./shared.ts";
 
 /** An id to the members of its {@link JobRow}, as {@link encodeJob} orders them. */
 const jobsTable = "$jobs";

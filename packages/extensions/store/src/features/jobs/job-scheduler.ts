@@ -1,9 +1,9 @@
-import { decodeKey } from "../../data/encoding/keys.js";
-import type { JobPolicy } from "../../definition/job-settings.js";
-import type { Transaction } from "../../execution/executor/transaction.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import { DueWorkLoop } from "../due-work-loop.js";
-import { createBudget, expireLease, findPolicy } from "./claims.js";
+import { decodeKey } from "../../data/encoding/keys.ts";
+import type { JobPolicy } from "../../definition/job-settings.ts";
+import type { Transaction } from "../../execution/executor/transaction.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import { DueWorkLoop } from "../due-work-loop.ts";
+import { createBudget, expireLease, findPolicy } from "./claims.ts";
 import {
   countClaimable,
   getCount,
@@ -13,8 +13,8 @@ import {
   JobWriter,
   type TypeRow,
   typesTable,
-} from "./job-rows.js";
-import { listOpenings } from "./rate-limit.js";
+} from "./job-rows.ts";
+import { listOpenings } from "./rate-limit.ts";
 
 const maxRetainedBytes = 64 * 1024 * 1024;
 /** Finished jobs are deleted this much late, so that many deletions share a log entry. */

@@ -1,5 +1,5 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import type { JobAttempt } from "./job-attempt.js";
+import type { JobAttempt } from "./job-attempt.ts";
 
 /** How long handlers may compute in a row before the next one has to wait. */
 const maxBlockedMs = 50;

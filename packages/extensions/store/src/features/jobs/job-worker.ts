@@ -13,15 +13,15 @@ import {
   sleep,
 } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
-import { bindAll } from "../../definition/callers.js";
-import type { ModuleDefinition } from "../../definition/definition.js";
-import { createUnavailableError, isStoreError, StoreError } from "../../definition/errors.js";
-import { getPolicy } from "../../definition/job-settings.js";
-import type { JobDefinition, Worker, WorkerOptions } from "../../definition/jobs.js";
-import { pollCommand } from "../../execution/requests/batch.js";
-import type { CallerRelease } from "../../schema/release.js";
-import { type AttemptHost, JobAttempt, type JobConnection } from "./job-attempt.js";
-import { JobStarter } from "./job-starter.js";
+import { bindAll } from "../../definition/callers.ts";
+import type { ModuleDefinition } from "../../definition/definition.ts";
+import { createUnavailableError, isStoreError, StoreError } from "../../definition/errors.ts";
+import { getPolicy } from "../../definition/job-settings.ts";
+import type { JobDefinition, Worker, WorkerOptions } from "../../definition/jobs.ts";
+import { pollCommand } from "../../execution/requests/batch.ts";
+import type { CallerRelease } from "../../schema/release.ts";
+import { type AttemptHost, JobAttempt, type JobConnection } from "./job-attempt.ts";
+import { JobStarter } from "./job-starter.ts";
 import {
   type Claim,
   createLeaseLostError,
@@ -30,8 +30,8 @@ import {
   type Renewal,
   type SyncRequest,
   type SyncResponse,
-} from "./protocol.js";
-import { describeFailure } from "./shared.js";
+} from "./protocol.ts";
+import { describeFailure } from "./shared.ts";
 
 /** What a worker knows about one job type. */
 interface Slots {

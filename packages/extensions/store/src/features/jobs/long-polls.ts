@@ -1,8 +1,8 @@
 import { onAbort } from "@octopii/common";
-import { type Batch, type BatchResponse, unpack } from "../../execution/requests/batch.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import { JobReader } from "./job-rows.js";
-import { aSyncRequest, type SyncRequest } from "./protocol.js";
+import { type Batch, type BatchResponse, unpack } from "../../execution/requests/batch.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import { JobReader } from "./job-rows.ts";
+import { aSyncRequest, type SyncRequest } from "./protocol.ts";
 
 type Parts = Pick<StoreParts, "executor" | "reads" | "scheduler">;
 

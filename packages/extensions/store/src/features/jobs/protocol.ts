@@ -10,14 +10,14 @@ import {
   type Rule,
   rule,
 } from "@octopii/common";
-import { decodeValue, encodeValue } from "../../data/encoding/values.js";
-import { createTooLargeError, StoreError } from "../../definition/errors.js";
-import { yearMs } from "../../definition/job-settings.js";
-import type { JobFailure, JobState } from "../../definition/jobs.js";
-import { objectWith, textUpTo } from "../../definition/rules.js";
-import { aCallerRelease, type CallerRelease } from "../../schema/release.js";
-import type { StoredInput } from "./job-input.js";
-import { describeFailure, maxMessageChars, maxStackBytes } from "./shared.js";
+import { decodeValue, encodeValue } from "../../data/encoding/values.ts";
+import { createTooLargeError, StoreError } from "../../definition/errors.ts";
+import { yearMs } from "../../definition/job-settings.ts";
+import type { JobFailure, JobState } from "../../definition/jobs.ts";
+import { objectWith, textUpTo } from "../../definition/rules.ts";
+import { aCallerRelease, type CallerRelease } from "../../schema/release.ts";
+import type { StoredInput } from "./job-input.ts";
+import { describeFailure, maxMessageChars, maxStackBytes } from "./shared.ts";
 
 // A worker uses built-in commands and queries, so its calls are batched, retried and deduplicated
 // like any other. Results and progress travel as CBOR, so that a bad one fails only its own job.

@@ -1,4 +1,4 @@
-import type { RateLimit } from "../../definition/jobs.js";
+import type { RateLimit } from "../../definition/jobs.ts";
 
 /** What a job type or a group stores to keep to its rate limit. Times are log times. */
 export interface RateState {

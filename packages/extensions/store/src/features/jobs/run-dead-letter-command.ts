@@ -1,16 +1,16 @@
-import { encodeKey } from "../../data/encoding/keys.js";
-import { encodeValue, readValue } from "../../data/encoding/values.js";
-import type { EngineReader } from "../../data/engine/engine.js";
-import type { DeadLetter } from "../../definition/jobs.js";
-import { maxInterruptions } from "../../execution/executor/attempts.js";
-import type { Transaction } from "../../execution/executor/transaction.js";
-import { listManifests } from "../../schema/manifest.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import { isMatching, readSchema } from "../../schema/stored-schema.js";
-import { scheduleTimer } from "../timers/queue.js";
-import { decodeJobInput, type StoredInput } from "./job-input.js";
-import type { JobHost, JobRow, JobWriter } from "./job-rows.js";
-import { deadLetterKeyPrefix } from "./shared.js";
+import { encodeKey } from "../../data/encoding/keys.ts";
+import { encodeValue, readValue } from "../../data/encoding/values.ts";
+import type { EngineReader } from "../../data/engine/engine.ts";
+import type { DeadLetter } from "../../definition/jobs.ts";
+import { maxInterruptions } from "../../execution/executor/attempts.ts";
+import type { Transaction } from "../../execution/executor/transaction.ts";
+import { listManifests } from "../../schema/manifest.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import { isMatching, readSchema } from "../../schema/stored-schema.ts";
+import { scheduleTimer } from "../timers/queue.ts";
+import { decodeJobInput, type StoredInput } from "./job-input.ts";
+import type { JobHost, JobRow, JobWriter } from "./job-rows.ts";
+import { deadLetterKeyPrefix } from "./shared.ts";
 
 /** The log times at which the last {@link maxInterruptions} leaders started, oldest first. */
 const leaderStartsKey = encodeKey("$settings", "leaderStarts");

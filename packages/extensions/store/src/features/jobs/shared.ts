@@ -6,9 +6,9 @@ import {
   objectOrEmpty,
 } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
-import { createInputError, isStoreError } from "../../definition/errors.js";
-import { maxRetryDelayMs } from "../../definition/job-settings.js";
-import type { EnqueueOptions, JobFailure } from "../../definition/jobs.js";
+import { createInputError, isStoreError } from "../../definition/errors.ts";
+import { maxRetryDelayMs } from "../../definition/job-settings.ts";
+import type { EnqueueOptions, JobFailure } from "../../definition/jobs.ts";
 
 // What jobs share with timers, whose dead letters are failed jobs.
 

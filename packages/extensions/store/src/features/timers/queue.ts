@@ -9,13 +9,13 @@ import {
   rule,
 } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
-import { encodeValue } from "../../data/encoding/values.js";
-import { maxReservedInputBytes, reservedIdSuffix } from "../../data/machine/data-size.js";
-import { createValueError } from "../../definition/errors.js";
-import type { RangeOptions } from "../../definition/table.js";
-import type { TimerOptions } from "../../definition/timers.js";
-import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
-import { createId, inputsTable } from "../jobs/shared.js";
+import { encodeValue } from "../../data/encoding/values.ts";
+import { maxReservedInputBytes, reservedIdSuffix } from "../../data/machine/data-size.ts";
+import { createValueError } from "../../definition/errors.ts";
+import type { RangeOptions } from "../../definition/table.ts";
+import type { TimerOptions } from "../../definition/timers.ts";
+import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.ts";
+import { createId, inputsTable } from "../jobs/shared.ts";
 
 /** Every timer: its {@link StoredPosition} to its {@link TimerRow}. */
 export const queuesTable = "$tasks";

@@ -9,21 +9,21 @@ import {
   rule,
   text,
 } from "@octopii/common";
-import { decodeValue } from "../../data/encoding/values.js";
-import type { ModuleDefinition } from "../../definition/definition.js";
-import { createInputError } from "../../definition/errors.js";
-import { defaultPolicy, jobRules } from "../../definition/job-settings.js";
+import { decodeValue } from "../../data/encoding/values.ts";
+import type { ModuleDefinition } from "../../definition/definition.ts";
+import { createInputError } from "../../definition/errors.ts";
+import { defaultPolicy, jobRules } from "../../definition/job-settings.ts";
 import type {
   PendingTimer,
   TimerPage,
   TimerSelection,
   TimerStatus,
-} from "../../definition/operations.js";
-import type { TimerRetryOptions } from "../../definition/timers.js";
-import { createUnknownError } from "../../execution/executor/handler-errors.js";
-import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
-import type { Feature, StoreParts } from "../../schema/store-parts.js";
-import type { JobHost } from "../jobs/job-rows.js";
+} from "../../definition/operations.ts";
+import type { TimerRetryOptions } from "../../definition/timers.ts";
+import { createUnknownError } from "../../execution/executor/handler-errors.ts";
+import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.ts";
+import type { Feature, StoreParts } from "../../schema/store-parts.ts";
+import type { JobHost } from "../jobs/job-rows.ts";
 import {
   cancelTimer,
   countTimers,
@@ -37,8 +37,8 @@ import {
   type QueuedTimer,
   readInput,
   startedQueue,
-} from "./queue.js";
-import { TimerRunner } from "./timer-runner.js";
+} from "./queue.ts";
+import { TimerRunner } from "./timer-runner.ts";
 
 type Commands = ModuleDefinition["commands"];
 

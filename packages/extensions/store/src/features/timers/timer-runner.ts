@@ -1,18 +1,18 @@
 import { onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
-import { decodeValue } from "../../data/encoding/values.js";
+import { decodeValue } from "../../data/encoding/values.ts";
 import {
   createHandlerError,
   isStoreError,
   mustWait,
   type StoreError,
-} from "../../definition/errors.js";
-import { isRejection } from "../../definition/store.js";
-import type { TimerRetryOptions } from "../../definition/timers.js";
-import { maxInterruptions } from "../../execution/executor/attempts.js";
-import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import { DueWorkLoop } from "../due-work-loop.js";
-import { type JobHost, JobWriter } from "../jobs/job-rows.js";
+} from "../../definition/errors.ts";
+import { isRejection } from "../../definition/store.ts";
+import type { TimerRetryOptions } from "../../definition/timers.ts";
+import { maxInterruptions } from "../../execution/executor/attempts.ts";
+import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import { DueWorkLoop } from "../due-work-loop.ts";
+import { type JobHost, JobWriter } from "../jobs/job-rows.ts";
 import {
   addStack,
   describeFailure,
@@ -21,7 +21,7 @@ import {
   inputsTable,
   otherReleaseDelayMs,
   timerPrefix,
-} from "../jobs/shared.js";
+} from "../jobs/shared.ts";
 import {
   dequeue,
   findNext,
@@ -34,7 +34,7 @@ import {
   readTimers,
   startedQueue,
   type TimerRow,
-} from "./queue.js";
+} from "./queue.ts";
 
 /**
  * Limit how many timers of one command are submitted at once, by count and by expected handler

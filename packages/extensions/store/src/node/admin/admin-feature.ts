@@ -1,16 +1,16 @@
-import type { ChangePosition, RowEdit, RowSelection } from "../../definition/admin.js";
-import { StoreError } from "../../definition/errors.js";
-import type { ImportBatch } from "../../definition/import.js";
-import type { Key } from "../../definition/table.js";
-import type { ReadTransaction } from "../../execution/executor/transaction.js";
-import { denyCommand, editCommand, importCommand } from "../../execution/requests/batch.js";
-import { listManifests } from "../../schema/manifest.js";
-import type { Feature, StoreParts } from "../../schema/store-parts.js";
-import { editRows } from "./edit-rows.js";
-import { checkImport, importRows } from "./import-rows.js";
-import { getOperatorTables } from "./operator-tables.js";
-import { readRowChanges } from "./read-row-changes.js";
-import { createRowReader, listStoredTables } from "./read-rows.js";
+import type { ChangePosition, RowEdit, RowSelection } from "../../definition/admin.ts";
+import { StoreError } from "../../definition/errors.ts";
+import type { ImportBatch } from "../../definition/import.ts";
+import type { Key } from "../../definition/table.ts";
+import type { ReadTransaction } from "../../execution/executor/transaction.ts";
+import { denyCommand, editCommand, importCommand } from "../../execution/requests/batch.ts";
+import { listManifests } from "../../schema/manifest.ts";
+import type { Feature, StoreParts } from "../../schema/store-parts.ts";
+import { editRows } from "./edit-rows.ts";
+import { checkImport, importRows } from "./import-rows.ts";
+import { getOperatorTables } from "./operator-tables.ts";
+import { readRowChanges } from "./read-row-changes.ts";
+import { createRowReader, listStoredTables } from "./read-rows.ts";
 
 /** Returns the commands and queries behind the rows of an `AdminClient`. */
 export function createAdminFeature(parts: StoreParts): Feature {

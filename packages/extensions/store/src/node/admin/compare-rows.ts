@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import { encodeKey } from "../../data/encoding/keys.js";
-import { memoryEngine } from "../../data/engine/memory-engine.js";
-import { RowTable } from "../../data/tables/row-table.js";
-import type { Row } from "../../definition/admin.js";
-import type { Key } from "../../definition/table.js";
-import { viewRows } from "../../execution/executor/transaction.js";
+import { encodeKey } from "../../data/encoding/keys.ts";
+import { memoryEngine } from "../../data/engine/memory-engine.ts";
+import { RowTable } from "../../data/tables/row-table.ts";
+import type { Row } from "../../definition/admin.ts";
+import type { Key } from "../../definition/table.ts";
+import { viewRows } from "../../execution/executor/transaction.ts";
 
 /** The keys of a table that satisfy all given bounds, as in a scan. */
 export interface TableRange extends Partial<Record<"prefix" | "gt" | "gte" | "lt" | "lte", Key>> {

@@ -1,15 +1,15 @@
 import type { ClientDependencies } from "@octopii/core/client";
-import { defaultPageRows } from "../../data/tables/row-range.js";
-import type { AdminClient, RowPage } from "../../definition/admin.js";
-import type { CallByName } from "../../definition/callers.js";
-import { isStoreError } from "../../definition/errors.js";
-import type { TimerClient } from "../../definition/operations.js";
-import { editCommand, importCommand, purgeCommand } from "../../execution/requests/batch.js";
-import type { ConnectOptions } from "../../remote/client/connect-options.js";
-import { callAnyNode, openConnection } from "../../remote/client/link.js";
-import { handlerStatsMethod, mayEditMethod } from "../../remote/rpc/protocol.js";
-import { decodeChangePage, type EncodedChangePage } from "./read-row-changes.js";
-import { encodeMissing, type SizeStep } from "./read-rows.js";
+import { defaultPageRows } from "../../data/tables/row-range.ts";
+import type { AdminClient, RowPage } from "../../definition/admin.ts";
+import type { CallByName } from "../../definition/callers.ts";
+import { isStoreError } from "../../definition/errors.ts";
+import type { TimerClient } from "../../definition/operations.ts";
+import { editCommand, importCommand, purgeCommand } from "../../execution/requests/batch.ts";
+import type { ConnectOptions } from "../../remote/client/connect-options.ts";
+import { callAnyNode, openConnection } from "../../remote/client/link.ts";
+import { handlerStatsMethod, mayEditMethod } from "../../remote/rpc/protocol.ts";
+import { decodeChangePage, type EncodedChangePage } from "./read-row-changes.ts";
+import { encodeMissing, type SizeStep } from "./read-rows.ts";
 
 /**
  * Creates a client that inspects and repairs any store. It accepts every schema version unless

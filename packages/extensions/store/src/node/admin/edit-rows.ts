@@ -8,22 +8,22 @@ import {
   rule,
   shorten,
 } from "@octopii/common";
-import { formatKey } from "../../data/encoding/keys.js";
-import { restartBackfill } from "../../data/tables/defaults.js";
-import type { RowEdit } from "../../definition/admin.js";
-import type { Tables } from "../../definition/context.js";
+import { formatKey } from "../../data/encoding/keys.ts";
+import { restartBackfill } from "../../data/tables/defaults.ts";
+import type { RowEdit } from "../../definition/admin.ts";
+import type { Tables } from "../../definition/context.ts";
 import {
   createInputError,
   isStoreError,
   StoreError,
   StoreRejection,
-} from "../../definition/errors.js";
-import { aTtl } from "../../definition/rules.js";
-import type { Key } from "../../definition/table.js";
-import type { Transaction } from "../../execution/executor/transaction.js";
-import type { OperatorTables } from "./operator-tables.js";
-import { createRowReader } from "./read-rows.js";
-import { toExpiry } from "./row-expiry.js";
+} from "../../definition/errors.ts";
+import { aTtl } from "../../definition/rules.ts";
+import type { Key } from "../../definition/table.ts";
+import type { Transaction } from "../../execution/executor/transaction.ts";
+import type { OperatorTables } from "./operator-tables.ts";
+import { createRowReader } from "./read-rows.ts";
+import { toExpiry } from "./row-expiry.ts";
 
 const maxEdits = 1_000;
 const editRules = {

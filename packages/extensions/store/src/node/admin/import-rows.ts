@@ -12,20 +12,20 @@ import {
   toUnknownIssue,
 } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import { decodeKey, encodeKey, formatKey, getPrefixRange } from "../../data/encoding/keys.js";
-import { decodeValue, encodeValue } from "../../data/encoding/values.js";
-import { fillDefaults, restartBackfill } from "../../data/tables/defaults.js";
-import { findOwner, isPresent, listClaims } from "../../data/tables/index-entries.js";
-import { inspectRow } from "../../data/tables/inspect-row.js";
-import { table as defineTable } from "../../definition/define-table.js";
-import type { StoreDefinition } from "../../definition/definition.js";
+import { decodeKey, encodeKey, formatKey, getPrefixRange } from "../../data/encoding/keys.ts";
+import { decodeValue, encodeValue } from "../../data/encoding/values.ts";
+import { fillDefaults, restartBackfill } from "../../data/tables/defaults.ts";
+import { findOwner, isPresent, listClaims } from "../../data/tables/index-entries.ts";
+import { inspectRow } from "../../data/tables/inspect-row.ts";
+import { table as defineTable } from "../../definition/define-table.ts";
+import type { StoreDefinition } from "../../definition/definition.ts";
 import {
   createInputError,
   createTooLargeError,
   isStoreError,
   mustWait,
   StoreRejection,
-} from "../../definition/errors.js";
+} from "../../definition/errors.ts";
 import type {
   ImportBatch,
   ImportCheck,
@@ -33,18 +33,18 @@ import type {
   ImportRejectionCode,
   ImportResult,
   ImportRow,
-} from "../../definition/import.js";
-import type { Key } from "../../definition/table.js";
-import { createIssuesError } from "../../definition/validate.js";
-import { Overlay } from "../../execution/executor/overlay.js";
-import { type ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
+} from "../../definition/import.ts";
+import type { Key } from "../../definition/table.ts";
+import { createIssuesError } from "../../definition/validate.ts";
+import { Overlay } from "../../execution/executor/overlay.ts";
+import { type ReadTransaction, Transaction } from "../../execution/executor/transaction.ts";
 import {
   getClusterId,
   getRecoveryRevision,
   skipRevisionsAfter,
-} from "../../features/feed/recovery.js";
-import { validateEdit, validateList } from "./edit-rows.js";
-import { toExpiry } from "./row-expiry.js";
+} from "../../features/feed/recovery.ts";
+import { validateEdit, validateList } from "./edit-rows.ts";
+import { toExpiry } from "./row-expiry.ts";
 
 type Definition = Pick<StoreDefinition, "tables" | "version">;
 

@@ -1,6 +1,6 @@
-import type { Tables } from "../../definition/context.js";
-import { type TableDefinition, table } from "../../definition/define-table.js";
-import type { Manifest } from "../../schema/manifest.js";
+import type { Tables } from "../../definition/context.ts";
+import { type TableDefinition, table } from "../../definition/define-table.ts";
+import type { Manifest } from "../../schema/manifest.ts";
 
 /** A table's definition as the tools of operators see it. */
 interface OperatorTable extends TableDefinition {

@@ -1,13 +1,13 @@
 import { checkArgument, integer } from "@octopii/common";
-import { decodeKey, encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
-import { decodeValue } from "../../data/encoding/values.js";
-import type { ChangePosition, RowChangePage } from "../../definition/admin.js";
-import { aTableName } from "../../definition/rules.js";
-import type { ReadTransaction } from "../../execution/executor/transaction.js";
-import { checkResumeWindow } from "../../features/feed/expire-history.js";
-import { measureChange, type Position, readChanges } from "../../features/feed/history.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import { describeExpiry, type RowExpiry } from "./row-expiry.js";
+import { decodeKey, encodeKey, getPrefixRange } from "../../data/encoding/keys.ts";
+import { decodeValue } from "../../data/encoding/values.ts";
+import type { ChangePosition, RowChangePage } from "../../definition/admin.ts";
+import { aTableName } from "../../definition/rules.ts";
+import type { ReadTransaction } from "../../execution/executor/transaction.ts";
+import { checkResumeWindow } from "../../features/feed/expire-history.ts";
+import { measureChange, type Position, readChanges } from "../../features/feed/history.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import { describeExpiry, type RowExpiry } from "./row-expiry.ts";
 
 /** A page whose values are still encoded, so that its bytes alone decide whether it can be sent. */
 export interface EncodedChangePage {

@@ -1,15 +1,15 @@
 import { aString, checkArgument } from "@octopii/common";
 import type { StateMachine } from "@octopii/core";
 import { systemClock, systemScheduler } from "@octopii/system";
-import { decodeKey } from "../../data/encoding/keys.js";
-import { readStructures } from "../../data/encoding/structures.js";
-import type { Engine } from "../../data/engine/engine.js";
-import { memoryEngine } from "../../data/engine/memory-engine.js";
-import type { SnapshotTime } from "../../data/machine/snapshot.js";
-import { StoreMachine } from "../../data/machine/store-machine.js";
-import type { Key } from "../../definition/table.js";
-import { getFinalWrites, recordChanges } from "../../features/feed/history.js";
-import { createRangeFilter, type TableRange } from "./compare-rows.js";
+import { decodeKey } from "../../data/encoding/keys.ts";
+import { readStructures } from "../../data/encoding/structures.ts";
+import type { Engine } from "../../data/engine/engine.ts";
+import { memoryEngine } from "../../data/engine/memory-engine.ts";
+import type { SnapshotTime } from "../../data/machine/snapshot.ts";
+import { StoreMachine } from "../../data/machine/store-machine.ts";
+import type { Key } from "../../definition/table.ts";
+import { getFinalWrites, recordChanges } from "../../features/feed/history.ts";
+import { createRangeFilter, type TableRange } from "./compare-rows.ts";
 
 /**
  * Creates the state machine of a store for `replayBackup`. It needs none of the store's

@@ -1,7 +1,7 @@
-import { type Expiry, noExpiry, readExpiry } from "../../data/encoding/expiry.js";
-import { getRowExpiry } from "../../data/tables/expiries.js";
-import type { RowAccess } from "../../data/tables/row-access.js";
-import type { Row, RowEdit } from "../../definition/admin.js";
+import { type Expiry, noExpiry, readExpiry } from "../../data/encoding/expiry.ts";
+import { getRowExpiry } from "../../data/tables/expiries.ts";
+import type { RowAccess } from "../../data/tables/row-access.ts";
+import type { Row, RowEdit } from "../../definition/admin.ts";
 
 // `update` renews only an expiry that comes from the table's default TTL. If an import or an edit
 // stored such an expiry as the row's own, a row that is still in use would be deleted. Operators

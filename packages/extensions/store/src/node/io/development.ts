@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { sleep } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { backgroundScheduler } from "@octopii/system";
-import type { StoreDefinition } from "../../definition/definition.js";
-import { StoreError } from "../../definition/errors.js";
-import type { StoreNode } from "../store-node.js";
+import type { StoreDefinition } from "../../definition/definition.ts";
+import { StoreError } from "../../definition/errors.ts";
+import type { StoreNode } from "../store-node.ts";
 
 /** The default of each timeout and lease under a debugger. It outlasts a pause at a breakpoint. */
 export const debugTimeoutMs = 600_000;

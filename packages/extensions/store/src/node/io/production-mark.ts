@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, rmdirSync, statSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { createUnavailableError, type StoreError } from "../../definition/errors.js";
+import { createUnavailableError, type StoreError } from "../../definition/errors.ts";
 
 const getPath = (directory: string): string => join(directory, "production");
 

@@ -10,7 +10,7 @@ import { createTransport } from "@octopii/core/client";
 import type { EmbeddedNode } from "@octopii/core/internal";
 import type { TlsCredentials, Transport, TransportDependencies } from "@octopii/interfaces";
 import { rm, withShortPath } from "@octopii/system";
-import { socketName, writeOwnerFile } from "../../remote/client/io/owner-file.js";
+import { socketName, writeOwnerFile } from "../../remote/client/io/owner-file.ts";
 
 interface DirectoryOptions {
   readonly directory: string;

@@ -17,8 +17,8 @@ import {
   mustWait,
   StoreError,
   toStoreError,
-} from "../../definition/errors.js";
-import { isRejection } from "../../definition/store.js";
+} from "../../definition/errors.ts";
+import { isRejection } from "../../definition/store.ts";
 import {
   type Batch,
   type BatchResponse,
@@ -31,8 +31,8 @@ import {
   type Result,
   type StatePosition,
   unpack,
-} from "../../execution/requests/batch.js";
-import { decodeError, isRefusal } from "../../execution/requests/wire-error.js";
+} from "../../execution/requests/batch.ts";
+import { decodeError, isRefusal } from "../../execution/requests/wire-error.ts";
 
 /**
  * Sends a batch once, without retrying. It may reject with the outcome `failed` only if this

@@ -13,16 +13,16 @@ import {
 } from "@octopii/common";
 import type { Consistency } from "@octopii/core";
 import type { Clock } from "@octopii/interfaces";
-import { copyPlain, notPlain } from "../../data/encoding/copy-plain.js";
-import { createTooLargeError, type StoreError, toStoreError } from "../../definition/errors.js";
-import { aKey } from "../../definition/rules.js";
+import { copyPlain, notPlain } from "../../data/encoding/copy-plain.ts";
+import { createTooLargeError, type StoreError, toStoreError } from "../../definition/errors.ts";
+import { aKey } from "../../definition/rules.ts";
 import {
   type CallOptions,
   type CommandOptions,
   isRejection,
   type QueryOptions,
-} from "../../definition/store.js";
-import type { Tracing } from "../../definition/tracing.js";
+} from "../../definition/store.ts";
+import type { Tracing } from "../../definition/tracing.ts";
 import {
   type BatchResponse,
   type Call,
@@ -35,10 +35,10 @@ import {
   type StatePosition,
   safeBatchBytes,
   unpack,
-} from "../../execution/requests/batch.js";
-import type { BatchRequest } from "../rpc/protocol.js";
-import { Batcher, type BatcherDependencies, type CallKind, type SendBatch } from "./batcher.js";
-import type { SessionPosition } from "./causal-session.js";
+} from "../../execution/requests/batch.ts";
+import type { BatchRequest } from "../rpc/protocol.ts";
+import { Batcher, type BatcherDependencies, type CallKind, type SendBatch } from "./batcher.ts";
+import type { SessionPosition } from "./causal-session.ts";
 
 /** Runs queries on a node in this process, without a batch. */
 export interface DirectReader {

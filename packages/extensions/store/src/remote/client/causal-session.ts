@@ -1,4 +1,4 @@
-import type { StatePosition } from "../../execution/requests/batch.js";
+import type { StatePosition } from "../../execution/requests/batch.ts";
 
 /** No node reaches this position, so a session that needs it reads linearizably. */
 const unknown: StatePosition = { revision: Infinity, entries: Infinity };

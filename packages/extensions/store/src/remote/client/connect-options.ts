@@ -1,5 +1,5 @@
 import type { ConnectOptions as CoreConnectOptions } from "@octopii/core/client";
-import type { Tracing } from "../../definition/tracing.js";
+import type { Tracing } from "../../definition/tracing.ts";
 
 /**
  * Options of `connect()`. Either `directory` or `addresses` is required. With `addresses`, so

@@ -1,9 +1,9 @@
 import type { ClientDependencies } from "@octopii/core/client";
-import type { ModuleDefinition } from "../../definition/definition.js";
-import type { Store } from "../../definition/store.js";
-import type { ConnectOptions } from "./connect-options.js";
-import { checkRuntime } from "./io/check-runtime.js";
-import { openConnection } from "./link.js";
+import type { ModuleDefinition } from "../../definition/definition.ts";
+import type { Store } from "../../definition/store.ts";
+import type { ConnectOptions } from "./connect-options.ts";
+import { checkRuntime } from "./io/check-runtime.ts";
+import { openConnection } from "./link.ts";
 
 /**
  * Creates a client of a store. It needs only the definition's type: `connect<typeof shop>(...)`.

@@ -30,31 +30,31 @@ import { toCallerError } from "@octopii/core/internal";
 import type { Clock } from "@octopii/interfaces";
 import { isRpcError, type Method } from "@octopii/rpc";
 import { createDefaultLogger, systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import { StoreError, toStoreError } from "../../definition/errors.js";
-import { aTracing } from "../../definition/rules.js";
-import type { CallOptions, Store } from "../../definition/store.js";
+import { StoreError, toStoreError } from "../../definition/errors.ts";
+import { aTracing } from "../../definition/rules.ts";
+import type { CallOptions, Store } from "../../definition/store.ts";
 import {
   type BatchResponse,
   type Call,
   getCallSize,
   getSize,
   safeBatchBytes,
-} from "../../execution/requests/batch.js";
-import type { FeedCommand, OpenSession } from "../../features/feed/messages.js";
-import type { CallerRelease } from "../../schema/release.js";
+} from "../../execution/requests/batch.ts";
+import type { FeedCommand, OpenSession } from "../../features/feed/messages.ts";
+import type { CallerRelease } from "../../schema/release.ts";
 import {
   type BatchRequest,
   commandMethod,
   fromReply,
   inputLimitMethod,
   queryMethod,
-} from "../rpc/protocol.js";
-import { readFeedReplies, type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
-import type { BatcherDependencies } from "./batcher.js";
-import { Caller, type Calls, createInputTooLargeError, type DirectReader } from "./caller.js";
-import type { ConnectOptions } from "./connect-options.js";
-import { createOwnerTransport } from "./io/owner-file.js";
-import { createStoreClient } from "./store-client.js";
+} from "../rpc/protocol.ts";
+import { readFeedReplies, type WatchRequest, watchMethod } from "../rpc/serve-feed.ts";
+import type { BatcherDependencies } from "./batcher.ts";
+import { Caller, type Calls, createInputTooLargeError, type DirectReader } from "./caller.ts";
+import type { ConnectOptions } from "./connect-options.ts";
+import { createOwnerTransport } from "./io/owner-file.ts";
+import { createStoreClient } from "./store-client.ts";
 
 const isAddress = (value: unknown): boolean =>
   typeof value === "string" && parseAddress(value, { minPort: 1 }) !== null;

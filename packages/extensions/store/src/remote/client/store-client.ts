@@ -1,13 +1,13 @@
 import { aString, checkArgument, optional } from "@octopii/common";
-import { bindAll, type CallByName, createCallers } from "../../definition/callers.js";
-import type { ModuleDefinition } from "../../definition/definition.js";
-import type { CausalSession, Store } from "../../definition/store.js";
-import { FeedClient, type FeedClientDependencies } from "../../features/feed/feed-client.js";
-import { subscribe, watch } from "../../features/feed/iterators.js";
-import type { JobConnection } from "../../features/jobs/job-attempt.js";
-import { JobService, type NodeSettings } from "../../features/jobs/job-client.js";
-import { type CallerOptions, type Calls, defaultRequestTimeoutMs } from "./caller.js";
-import { SessionPosition } from "./causal-session.js";
+import { bindAll, type CallByName, createCallers } from "../../definition/callers.ts";
+import type { ModuleDefinition } from "../../definition/definition.ts";
+import type { CausalSession, Store } from "../../definition/store.ts";
+import { FeedClient, type FeedClientDependencies } from "../../features/feed/feed-client.ts";
+import { subscribe, watch } from "../../features/feed/iterators.ts";
+import type { JobConnection } from "../../features/jobs/job-attempt.ts";
+import { JobService, type NodeSettings } from "../../features/jobs/job-client.ts";
+import { type CallerOptions, type Calls, defaultRequestTimeoutMs } from "./caller.ts";
+import { SessionPosition } from "./causal-session.ts";
 
 /** How a node, a remote client or an opened store reaches the rows. */
 interface StoreClientDependencies

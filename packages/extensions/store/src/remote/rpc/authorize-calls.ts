@@ -2,8 +2,8 @@ import { objectOrEmpty, shorten } from "@octopii/common";
 import { isCoreError } from "@octopii/core";
 import type { PeerIdentity } from "@octopii/interfaces";
 import type { RpcContext } from "@octopii/rpc";
-import { formatKey } from "../../data/encoding/keys.js";
-import type { Access, ModuleDefinition } from "../../definition/definition.js";
+import { formatKey } from "../../data/encoding/keys.ts";
+import type { Access, ModuleDefinition } from "../../definition/definition.ts";
 import {
   type Call,
   denyCommand,
@@ -13,10 +13,10 @@ import {
   pollCommand,
   purgeCommand,
   unpack,
-} from "../../execution/requests/batch.js";
-import { findJobName } from "../../features/jobs/job-feature.js";
-import { timerPrefix } from "../../features/jobs/shared.js";
-import type { StoreParts } from "../../schema/store-parts.js";
+} from "../../execution/requests/batch.ts";
+import { findJobName } from "../../features/jobs/job-feature.ts";
+import { timerPrefix } from "../../features/jobs/shared.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
 
 type Commands = ModuleDefinition["commands"];
 

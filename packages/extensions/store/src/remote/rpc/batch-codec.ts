@@ -1,6 +1,6 @@
 import { type Codec, cborCodec } from "@octopii/rpc";
-import { asBuffer } from "../../data/encoding/rows.js";
-import { getSize, isFailure, type Result } from "../../execution/requests/batch.js";
+import { asBuffer } from "../../data/encoding/rows.ts";
+import { getSize, isFailure, type Result } from "../../execution/requests/batch.ts";
 
 // A message is the length of its header (u32), the header in CBOR, and a list of values. The values
 // are already encoded, and are kept out of the CBOR to avoid checking and copying them again.

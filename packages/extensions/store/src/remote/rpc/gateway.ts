@@ -3,8 +3,8 @@ import { type Consistency, CoreError } from "@octopii/core";
 import { toRpcError } from "@octopii/core/client";
 import type { Outcome } from "@octopii/interfaces";
 import type { Method, RpcContext } from "@octopii/rpc";
-import { isStoreError } from "../../definition/errors.js";
-import { Admission, type Waiter } from "../../execution/requests/admission.js";
+import { isStoreError } from "../../definition/errors.ts";
+import { Admission, type Waiter } from "../../execution/requests/admission.ts";
 import {
   type BatchResponse,
   type Call,
@@ -15,12 +15,12 @@ import {
   packResult,
   type Result,
   unpack,
-} from "../../execution/requests/batch.js";
-import { joinDuplicates } from "../../execution/requests/join-duplicates.js";
-import { encodeError } from "../../execution/requests/wire-error.js";
-import type { CallerRelease } from "../../schema/release.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import { authorizeCalls, mayEdit } from "./authorize-calls.js";
+} from "../../execution/requests/batch.ts";
+import { joinDuplicates } from "../../execution/requests/join-duplicates.ts";
+import { encodeError } from "../../execution/requests/wire-error.ts";
+import type { CallerRelease } from "../../schema/release.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import { authorizeCalls, mayEdit } from "./authorize-calls.ts";
 import {
   type BatchReply,
   type BatchRequest,
@@ -31,7 +31,7 @@ import {
   mayEditMethod,
   queryMethod,
   toErrorReply,
-} from "./protocol.js";
+} from "./protocol.ts";
 
 /** Runs a query's handler against the committed tables. */
 export type RunQuery = (name: string, input: unknown) => unknown;

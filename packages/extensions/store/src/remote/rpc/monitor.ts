@@ -1,5 +1,5 @@
 import type { Method, RpcRouter } from "@octopii/rpc";
-import { defineCborMethod } from "./protocol.js";
+import { defineCborMethod } from "./protocol.ts";
 
 /** The part of an HTTP request that reaches the node. It has no headers, such as cookies. */
 export interface MonitorRequest {

@@ -2,9 +2,9 @@ import { markAllocating } from "@octopii/common";
 import type { Consistency } from "@octopii/core";
 import { isRejection, toRpcError } from "@octopii/core/client";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
-import { isStoreError, StoreError, type StoreErrorCode } from "../../definition/errors.js";
-import type { HandlerStats } from "../../definition/operations.js";
-import { aTraceContext, maxKeyChars } from "../../definition/rules.js";
+import { isStoreError, StoreError, type StoreErrorCode } from "../../definition/errors.ts";
+import type { HandlerStats } from "../../definition/operations.ts";
+import { aTraceContext, maxKeyChars } from "../../definition/rules.ts";
 import {
   type Batch,
   type BatchResponse,
@@ -13,10 +13,10 @@ import {
   isFailure,
   maxBatchCalls,
   maxJobIdChars,
-} from "../../execution/requests/batch.js";
-import { decodeError, encodeError } from "../../execution/requests/wire-error.js";
-import { aCallerRelease, type CallerRelease } from "../../schema/release.js";
-import { decodeMessage, encodeMessage } from "./batch-codec.js";
+} from "../../execution/requests/batch.ts";
+import { decodeError, encodeError } from "../../execution/requests/wire-error.ts";
+import { aCallerRelease, type CallerRelease } from "../../schema/release.ts";
+import { decodeMessage, encodeMessage } from "./batch-codec.ts";
 
 /** A batch on the wire. */
 export interface BatchRequest extends Batch {

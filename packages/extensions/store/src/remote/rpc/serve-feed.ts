@@ -1,21 +1,21 @@
 import { aUint8Array, describeCause, integer, optional } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import { cborCodec, defineStream, type StreamMethod } from "@octopii/rpc";
-import { maxKeyBytes } from "../../data/encoding/keys.js";
-import { createUnavailableError, isStoreError } from "../../definition/errors.js";
-import { objectWith, textUpTo } from "../../definition/rules.js";
-import { decodeError, encodeError } from "../../execution/requests/wire-error.js";
+import { maxKeyBytes } from "../../data/encoding/keys.ts";
+import { createUnavailableError, isStoreError } from "../../definition/errors.ts";
+import { objectWith, textUpTo } from "../../definition/rules.ts";
+import { decodeError, encodeError } from "../../execution/requests/wire-error.ts";
 import {
   type FeedCommand,
   type FeedMessage,
   maxLiveInputBytes,
   maxSessionWatches,
   type OpenSession,
-} from "../../features/feed/messages.js";
-import { aCallerRelease } from "../../schema/release.js";
-import type { StoreParts } from "../../schema/store-parts.js";
-import { mayEdit } from "./authorize-calls.js";
-import { checkStoreName, fromReply, toErrorReply } from "./protocol.js";
+} from "../../features/feed/messages.ts";
+import { aCallerRelease } from "../../schema/release.ts";
+import type { StoreParts } from "../../schema/store-parts.ts";
+import { mayEdit } from "./authorize-calls.ts";
+import { checkStoreName, fromReply, toErrorReply } from "./protocol.ts";
 
 /** A command on the wire. One that opens a watch names the store that the caller expects. */
 export type WatchRequest = FeedCommand & { readonly store?: string | undefined };

@@ -13,8 +13,8 @@ import {
   type Process,
   type State,
   type Step,
-} from "./model.js";
-import { Stage, type TraceEvent } from "./stage.js";
+} from "./model.ts";
+import { Stage, type TraceEvent } from "./stage.ts";
 
 const stepCount = 14;
 const longSeeds = Array.from({ length: 40 }, (_, index) => index + 1);

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Process } from "./model.js";
+import type { Process } from "./model.ts";
 
 /** A line that `program.mjs` appends to the trace. */
 export interface TraceEvent {

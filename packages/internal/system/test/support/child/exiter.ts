@@ -1,6 +1,6 @@
 /** Locks a directory, and exits without releasing it. Usage: exiter.ts DIRECTORY SCENARIO */
 import { writeFileSync } from "node:fs";
-import { blockingFileSystem, nodeFileSystem } from "../../../src/index.js";
+import { blockingFileSystem, nodeFileSystem } from "../../../src/index.ts";
 
 const [directory, scenario] = process.argv.slice(2);
 const path = `${directory}/data`;

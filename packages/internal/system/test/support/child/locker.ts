@@ -16,7 +16,7 @@ if (process.argv[3] !== undefined) {
   syncBuiltinESMExports();
   Object.defineProperties(process, { platform: { value: process.argv[3] }, pid: { value: 1 } });
 }
-const { nodeFileSystem } = await import("../../../src/index.js");
+const { nodeFileSystem } = await import("../../../src/index.ts");
 
 const directory = process.argv[2] ?? "";
 let heldDirectories: FileLock | null = null;

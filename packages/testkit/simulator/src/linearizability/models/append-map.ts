@@ -1,5 +1,5 @@
-import { type HistoryOperation, type Model, partitionBy } from "../model.js";
-import { type Cell, hashCell, mismatch, sameCell, shareInputs, show } from "./cell.js";
+import { type HistoryOperation, type Model, partitionBy } from "../model.ts";
+import { type Cell, hashCell, mismatch, sameCell, shareInputs, show } from "./cell.ts";
 
 /** An operation on a map of strings. A key that was never written holds the empty string. */
 export type AppendMapInput =

@@ -1,4 +1,4 @@
-import type { HistoryOperation } from "../model.js";
+import type { HistoryOperation } from "../model.ts";
 
 /** The state of the built-in models. The value is boxed because it may be `null`. */
 export interface Cell<Value> {

@@ -1,4 +1,4 @@
-import type { HistoryOperation, Model } from "../model.js";
+import type { HistoryOperation, Model } from "../model.ts";
 import {
   type Cell,
   hashCell,
@@ -8,7 +8,7 @@ import {
   shareInputs,
   show,
   unseen,
-} from "./cell.js";
+} from "./cell.ts";
 
 /** An operation on a register. */
 export type RegisterInput =

@@ -1,5 +1,5 @@
-import { type HistoryOperation, type Model, partitionBy } from "../model.js";
-import { type Cell, hashCell, mismatch, sameCell, shareInputs, show, unseen } from "./cell.js";
+import { type HistoryOperation, type Model, partitionBy } from "../model.ts";
+import { type Cell, hashCell, mismatch, sameCell, shareInputs, show, unseen } from "./cell.ts";
 
 /** An operation on a key-value store of strings. `null` means that the key is absent. */
 export type StoreInput =

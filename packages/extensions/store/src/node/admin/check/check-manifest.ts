@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { objectOrEmpty } from "@octopii/common";
-import { isSameIndex } from "../../../data/machine/catalog.js";
-import type { SchemaFinding } from "../../../definition/schema-check.js";
-import type { Manifest } from "../../../schema/manifest.js";
-import { createHarm, createNote } from "./findings.js";
+import { isSameIndex } from "../../../data/machine/catalog.ts";
+import type { SchemaFinding } from "../../../definition/schema-check.ts";
+import type { Manifest } from "../../../schema/manifest.ts";
+import { createHarm, createNote } from "./findings.ts";
 
 /** Compares the handlers, settings and retentions of the new code with those of the members. */
 export function* checkManifest(

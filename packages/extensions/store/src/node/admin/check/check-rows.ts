@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from "node:util";
 import { formatValue, hasFields, type Path } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
-import { getTableName } from "../../../data/encoding/keys.js";
-import type { Structures } from "../../../data/encoding/structures.js";
-import type { ReadRows } from "../../../data/engine/engine.js";
-import type { Catalog } from "../../../data/machine/catalog.js";
-import { type FilledRow, fillDefaults } from "../../../data/tables/defaults.js";
-import { getRowExpiry } from "../../../data/tables/expiries.js";
-import { formatRowKey } from "../../../data/tables/index-entries.js";
-import { inspectStoredRow } from "../../../data/tables/inspect-row.js";
-import type { StoreDefinition } from "../../../definition/definition.js";
-import type { SchemaFinding } from "../../../definition/schema-check.js";
-import type { ReadTransaction } from "../../../execution/executor/transaction.js";
-import { scanTable } from "./check-tables.js";
-import { createHarm, createNote, formatCount, Tally } from "./findings.js";
+import { getTableName } from "../../../data/encoding/keys.ts";
+import type { Structures } from "../../../data/encoding/structures.ts";
+import type { ReadRows } from "../../../data/engine/engine.ts";
+import type { Catalog } from "../../../data/machine/catalog.ts";
+import { type FilledRow, fillDefaults } from "../../../data/tables/defaults.ts";
+import { getRowExpiry } from "../../../data/tables/expiries.ts";
+import { formatRowKey } from "../../../data/tables/index-entries.ts";
+import { inspectStoredRow } from "../../../data/tables/inspect-row.ts";
+import type { StoreDefinition } from "../../../definition/definition.ts";
+import type { SchemaFinding } from "../../../definition/schema-check.ts";
+import type { ReadTransaction } from "../../../execution/executor/transaction.ts";
+import { scanTable } from "./check-tables.ts";
+import { createHarm, createNote, formatCount, Tally } from "./findings.ts";
 
 /** The data before the deploy. */
 export interface EarlierState {

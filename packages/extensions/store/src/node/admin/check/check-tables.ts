@@ -1,11 +1,11 @@
-import { getPrefixRange } from "../../../data/encoding/keys.js";
-import { type Catalog, findIndex, type StoredIndex } from "../../../data/machine/catalog.js";
-import { getRowExpiry } from "../../../data/tables/expiries.js";
-import { findProblem, readProblems } from "../../../data/tables/index-entries.js";
-import type { RowCounts, SchemaCheck, SchemaFinding } from "../../../definition/schema-check.js";
-import type { ReadTransaction } from "../../../execution/executor/transaction.js";
-import { listStoredTables } from "../read-rows.js";
-import { createHarm, createNote, formatCount, Tally } from "./findings.js";
+import { getPrefixRange } from "../../../data/encoding/keys.ts";
+import { type Catalog, findIndex, type StoredIndex } from "../../../data/machine/catalog.ts";
+import { getRowExpiry } from "../../../data/tables/expiries.ts";
+import { findProblem, readProblems } from "../../../data/tables/index-entries.ts";
+import type { RowCounts, SchemaCheck, SchemaFinding } from "../../../definition/schema-check.ts";
+import type { ReadTransaction } from "../../../execution/executor/transaction.ts";
+import { listStoredTables } from "../read-rows.ts";
+import { createHarm, createNote, formatCount, Tally } from "./findings.ts";
 
 type TableCounts = SchemaCheck["tables"][number];
 

@@ -1,16 +1,16 @@
 import { getErrorMessage } from "@octopii/common";
-import { decodeKey, getPrefixRange } from "../../../data/encoding/keys.js";
-import { decodeValue } from "../../../data/encoding/values.js";
-import type { EngineReader } from "../../../data/engine/engine.js";
-import type { StoreDefinition } from "../../../definition/definition.js";
-import type { SchemaFinding } from "../../../definition/schema-check.js";
-import { validate } from "../../../definition/validate.js";
-import { viewRows } from "../../../execution/executor/transaction.js";
-import { readJobInput, type StoredInput } from "../../../features/jobs/job-input.js";
-import { isFinished, JobReader } from "../../../features/jobs/job-rows.js";
-import { inputsTable } from "../../../features/jobs/shared.js";
-import { queuesTable, readInput, type TimerRow } from "../../../features/timers/queue.js";
-import { createHarm, formatCount, Tally } from "./findings.js";
+import { decodeKey, getPrefixRange } from "../../../data/encoding/keys.ts";
+import { decodeValue } from "../../../data/encoding/values.ts";
+import type { EngineReader } from "../../../data/engine/engine.ts";
+import type { StoreDefinition } from "../../../definition/definition.ts";
+import type { SchemaFinding } from "../../../definition/schema-check.ts";
+import { validate } from "../../../definition/validate.ts";
+import { viewRows } from "../../../execution/executor/transaction.ts";
+import { readJobInput, type StoredInput } from "../../../features/jobs/job-input.ts";
+import { isFinished, JobReader } from "../../../features/jobs/job-rows.ts";
+import { inputsTable } from "../../../features/jobs/shared.ts";
+import { queuesTable, readInput, type TimerRow } from "../../../features/timers/queue.ts";
+import { createHarm, formatCount, Tally } from "./findings.ts";
 
 /**
  * Finds the pending jobs and timers that would become dead letters under a definition.

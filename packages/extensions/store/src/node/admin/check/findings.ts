@@ -1,4 +1,4 @@
-import type { SchemaFinding } from "../../../definition/schema-check.js";
+import type { SchemaFinding } from "../../../definition/schema-check.ts";
 
 const maxExamples = 3;
 const maxTextChars = 500;

@@ -1,13 +1,13 @@
-import { readValue } from "../../../data/encoding/values.js";
-import type { Engine } from "../../../data/engine/engine.js";
-import { getMaxWriteBytes } from "../../../data/machine/entry.js";
-import { type Head, headKey, timeOffsetKey } from "../../../data/machine/store-machine.js";
-import { Overlay, toRowSource } from "../../../execution/executor/overlay.js";
+import { readValue } from "../../../data/encoding/values.ts";
+import type { Engine } from "../../../data/engine/engine.ts";
+import { getMaxWriteBytes } from "../../../data/machine/entry.ts";
+import { type Head, headKey, timeOffsetKey } from "../../../data/machine/store-machine.ts";
+import { Overlay, toRowSource } from "../../../execution/executor/overlay.ts";
 import {
   type ReadTransaction,
   Transaction,
   viewRows,
-} from "../../../execution/executor/transaction.js";
+} from "../../../execution/executor/transaction.ts";
 
 /** An engine on disk holds writes in memory until they are persisted. */
 const maxBufferedBytes = 8 * 1024 * 1024;

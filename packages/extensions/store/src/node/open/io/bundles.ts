@@ -1,7 +1,7 @@
-import { createCallers } from "../../../definition/callers.js";
-import type { OpenedStore } from "../../../definition/opened-store.js";
-import type { Application } from "./candidate.js";
-import type { SharedStore } from "./shared-store.js";
+import { createCallers } from "../../../definition/callers.ts";
+import type { OpenedStore } from "../../../definition/opened-store.ts";
+import type { Application } from "./candidate.ts";
+import type { SharedStore } from "./shared-store.ts";
 
 /** The code that one bundle has loaded last. */
 interface Bundle {

@@ -1,8 +1,8 @@
 import type { Logger } from "@octopii/interfaces";
-import { endOfKeys } from "../../../data/encoding/keys.js";
-import type { EngineReader } from "../../../data/engine/engine.js";
-import { checkCopy } from "../../admin/check/check-schema.js";
-import type { Application } from "./candidate.js";
+import { endOfKeys } from "../../../data/encoding/keys.ts";
+import type { EngineReader } from "../../../data/engine/engine.ts";
+import { checkCopy } from "../../admin/check/check-schema.ts";
+import type { Application } from "./candidate.ts";
 
 /** These limits keep a reload fast, because the check blocks the event loop. */
 const maxCopyBytes = 4 * 1024 * 1024;

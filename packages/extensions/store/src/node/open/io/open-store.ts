@@ -1,13 +1,13 @@
 import { constants } from "node:os";
 import { shareAcrossCopies } from "@octopii/common";
-import type { StoreDefinition } from "../../../definition/definition.js";
-import type { OpenedStore } from "../../../definition/opened-store.js";
-import { checkNodeArguments } from "../../check-arguments.js";
-import type { StartOptions } from "../../start-node.js";
-import type { StoreNodeDependencies } from "../../store-node.js";
-import { Bundles } from "./bundles.js";
-import type { Application } from "./candidate.js";
-import { SharedStore } from "./shared-store.js";
+import type { StoreDefinition } from "../../../definition/definition.ts";
+import type { OpenedStore } from "../../../definition/opened-store.ts";
+import { checkNodeArguments } from "../../check-arguments.ts";
+import type { StartOptions } from "../../start-node.ts";
+import type { StoreNodeDependencies } from "../../store-node.ts";
+import { Bundles } from "./bundles.ts";
+import type { Application } from "./candidate.ts";
+import { SharedStore } from "./shared-store.ts";
 
 const signals = ["SIGTERM", "SIGINT"] as const;
 /** Marks the listeners of `@octopii/live`, which only end streams and leave the exit to others. */

@@ -9,17 +9,17 @@ import {
 } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { createDefaultLogger, systemScheduler } from "@octopii/system";
-import { createUnavailableError, StoreError } from "../../../definition/errors.js";
-import type { OpenedStore } from "../../../definition/opened-store.js";
-import { packInput, unpack } from "../../../execution/requests/batch.js";
-import type { FeedCommand, FeedMessage } from "../../../features/feed/messages.js";
-import type { JobService } from "../../../features/jobs/job-client.js";
-import { Caller, defaultRequestTimeoutMs } from "../../../remote/client/caller.js";
-import { type Link, resolveSystem } from "../../../remote/client/link.js";
-import { createStoreClient } from "../../../remote/client/store-client.js";
-import { fetchMonitor } from "../../../remote/rpc/monitor.js";
-import { type Application, Candidate, holdProcess, type Role } from "./candidate.js";
-import { checkReload } from "./check-reload.js";
+import { createUnavailableError, StoreError } from "../../../definition/errors.ts";
+import type { OpenedStore } from "../../../definition/opened-store.ts";
+import { packInput, unpack } from "../../../execution/requests/batch.ts";
+import type { FeedCommand, FeedMessage } from "../../../features/feed/messages.ts";
+import type { JobService } from "../../../features/jobs/job-client.ts";
+import { Caller, defaultRequestTimeoutMs } from "../../../remote/client/caller.ts";
+import { type Link, resolveSystem } from "../../../remote/client/link.ts";
+import { createStoreClient } from "../../../remote/client/store-client.ts";
+import { fetchMonitor } from "../../../remote/rpc/monitor.ts";
+import { type Application, Candidate, holdProcess, type Role } from "./candidate.ts";
+import { checkReload } from "./check-reload.ts";
 
 /** The registry of a process's stores. */
 interface SharedStoreOwner {

@@ -1,4 +1,4 @@
-import { StoreError } from "../../../definition/errors.js";
+import { StoreError } from "../../../definition/errors.ts";
 
 /** @throws {StoreError} `UNSUPPORTED_RUNTIME` unless this is Node.js, or at least Bun 1.4. */
 export function checkRuntime(): void {
