@@ -118,9 +118,10 @@ test("starts a new cursor after consumed entries whose drop is still queued", as
   await billing.checkpoint(10);
   const mail = log.cursor("a", "mail");
   const start = mail.position;
-  const consumed = await mail.consume({ maxEntries: 3 });
+  const peeked = await mail.peek({ maxEntries: 3 });
+  const consumed = mail.consume({ maxEntries: 3 });
   go();
-  expect({ start, consumed }).toEqual({ start: 11, consumed: [] });
+  expect([start, peeked, await consumed]).toEqual([11, [], []]);
   await fill(log, "new", 11, 12);
   expect(texts(await mail.consume())).toEqual(["new11", "new12"]);
 });
@@ -134,3 +135,25 @@ test("starts a new cursor at a queued front truncation past the end", async () =
   await written;
   expect(await first).toMatchObject({ value: { index: 20 } });
 });
+
+test.for(["consume", "entries", "tail", "peek"] as const)(
+  "a restart keeps a cursor whose %s() found nothing, unless it only peeked",
+  async (method) => {
+    const disk = new CrashDisk();
+    const first = await open({}, disk);
+    const cursor = first.cursor("a", "billing");
+    if (method === "entries") await cursor.entries().next();
+    else if (method !== "tail") await cursor[method]();
+    const waiting = method === "tail" ? cursor.tail().next() : null;
+    if (waiting !== null) await expect.poll(() => first.cursors("a").size).toBe(1);
+    await first.close();
+    await waiting;
+
+    await using log = await open({}, disk);
+    await fill(log, "order", 1, 10);
+    const truncated = log.truncateFront("a", 6);
+    if (method === "peek") await truncated;
+    else await expect(truncated).rejects.toThrow('Cursor "billing"');
+    expect(log.bounds("a").first).toBe(method === "peek" ? 6 : 1);
+  },
+);
