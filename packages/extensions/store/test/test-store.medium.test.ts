@@ -31,6 +31,7 @@ const shop = defineStore({
   },
   queries: {
     dates: () => [new Date(), new Date(7)],
+    clocks: ({ now }) => [Date.now() - now, Temporal.Now.instant().epochMilliseconds - now],
     count: ({ db }) => db.holds.count(),
     time: ({ db }, name: string) => db.events.get(name),
   },
@@ -76,6 +77,7 @@ describe.each(["real", "fake"])("testStore with %s timers", (timers) => {
     await t.commands.poll();
     await t.advance(5 * minuteMs);
     expect(await t.queries.time("polled")).toBe(now + 5 * minuteMs);
+    expect(await t.queries.clocks()).toEqual([0, 0]);
     expect(await t.queries.dates()).toEqual([new Date(t.now()), new Date(7)]);
     expect(Date).toBe(original);
   });

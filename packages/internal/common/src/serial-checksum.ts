@@ -13,3 +13,7 @@ export function addSerialChecksum(serialNumber: string): string {
   const checksum = hashFnv1a(digits).toString(16).padStart(checksumDigits, "0");
   return digits + checksum.toUpperCase();
 }
+
+/** Whether these upper-case digits are a serial number of 16 bytes that ends in its checksum. */
+export const hasSerialChecksum = (digits: string): boolean =>
+  digits.length === 32 && addSerialChecksum(digits) === digits;

@@ -126,6 +126,9 @@ function testBatches(getItem: () => unknown, undoes = true) {
 it.each<[string, () => unknown]>([
   ["clock", () => new Date().getUTCFullYear()],
   ["clock", () => Date.now() > startedAt + 86_400_000],
+  ["clock", () => Temporal.Now.plainDateISO("UTC").year],
+  ["clock", () => new Intl.DateTimeFormat("en", { year: "numeric" }).format()],
+  ["time zone", () => Temporal.Now.timeZoneId()],
   ["time zone", () => new Date(0).getHours()],
   ["process", () => process.pid],
   ["process", () => hostname()],

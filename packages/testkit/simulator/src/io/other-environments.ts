@@ -1,5 +1,6 @@
 import { syncBuiltinESMExports } from "node:module";
 import os from "node:os";
+import { listWallClocks, type Replacement, replaceProperties } from "@octopii/common";
 
 /** Changes the year, the month, the day, the weekday, the hour and the minute. */
 const clockShiftMs = ((400 * 24 + 13) * 60 + 31) * 60_000;
@@ -8,7 +9,7 @@ const clockShiftMs = ((400 * 24 + 13) * 60 + 31) * 60_000;
 const changes: Record<Difference, () => () => void> = {
   clock() {
     const real = Date;
-    return replaceDate(() => real.now() + clockShiftMs);
+    return replaceProperties(listWallClocks(() => real.now() + clockShiftMs));
   },
   "time zone"() {
     const { TZ } = process.env;
@@ -22,12 +23,10 @@ const changes: Record<Difference, () => () => void> = {
     };
   },
   process() {
-    const undoProcess = replaceExports(process, { pid: process.pid + 1, env: {} });
-    const undoHost = replaceExports(os, { hostname: () => "another-host" });
-    return () => {
-      undoHost();
-      undoProcess();
-    };
+    return replaceExports([
+      [process, { pid: process.pid + 1, env: {} }],
+      [os, { hostname: () => "another-host" }],
+    ]);
   },
 };
 
@@ -48,37 +47,9 @@ export function withDifference<T>(difference: Difference, work: () => Promise<T>
   return done;
 }
 
-/** Makes `Date` read the time from `now`, and returns a function that restores it. */
-export function replaceDate(now: () => number): () => void {
-  const real = Date;
-  const shifted = new Proxy(real, {
-    apply: () => new real(now()).toString(),
-    construct: (_, args, target) => Reflect.construct(real, args.length ? args : [now()], target),
-    get: (_, key) => (key === "now" ? now : Reflect.get(real, key)),
-  });
-  return replace(globalThis, { Date: shifted });
-}
-
-/** Replaces own or inherited properties, and returns a function that restores them. */
-export function replace(target: object, values: object): () => void {
-  const before = Object.keys(values).map((key) => ({
-    key,
-    own: Object.getOwnPropertyDescriptor(target, key),
-  }));
-  Object.defineProperties(
-    target,
-    Object.getOwnPropertyDescriptors(values) as PropertyDescriptorMap,
-  );
-  return () => {
-    for (const { key, own } of before)
-      if (own === undefined) Reflect.deleteProperty(target, key);
-      else Object.defineProperty(target, key, own);
-  };
-}
-
-/** Like {@link replace} for a built-in module. It also affects named imports. */
-export function replaceExports(target: object, values: object): () => void {
-  const undo = replace(target, values);
+/** Like {@link replaceProperties}, but also affects the named imports of built-in modules. */
+export function replaceExports(replacements: readonly Replacement[]): () => void {
+  const undo = replaceProperties(replacements);
   syncBuiltinESMExports();
   return () => {
     undo();
