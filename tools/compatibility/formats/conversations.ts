@@ -140,7 +140,7 @@ export const coreClient: Format = defineConversation(async (world, tap) => {
   assert.equal(decodeText(await kv.get("b", { consistency: "stale" })), "second");
   await assert.rejects(client.propose(encodeText("garbage")), { code: "OCTOPII_CORE_REJECTED" });
   await client.addLearner(2, "n2:7000");
-  await client.revokeCertificate("A0");
+  await client.revokeCertificate("A0", { skipChecksum: true });
   assert.deepEqual(await client.listRevokedCertificates(), ["A0"]);
   const { id, role, members } = await client.status("n1:7000");
   assert.deepEqual(

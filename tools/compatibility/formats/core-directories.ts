@@ -40,7 +40,7 @@ export const coreDirectories: Format = {
         await keyValueClient(session).put(key, encodeText(`in the ${key}`));
         sessions.set(`session-${key}.txt`, encodeText(String(session.id)));
         await client.addLearner(3 + at, `n${3 + at}:7000`);
-        await client.revokeCertificate(`A${at}`);
+        await client.revokeCertificate(`A${at}`, { skipChecksum: true });
         await sleep(world, 200);
         if (key === "snapshot") for (const node of nodes) await node.snapshot();
       }

@@ -173,7 +173,7 @@ it("raises the format of a backup's log objects with the cluster's version", () 
       );
       await sleep(world, 5_000);
       // A command would wait for version 2.
-      await node.revokeCertificate(`B${maxClusterVersion}`);
+      await node.revokeCertificate(`B${maxClusterVersion}`, { skipChecksum: true });
       await node.close();
       const disk = copyDisk(process);
       const names = [...disk.keys()].filter((path) => /^backup\/\d+\/log\//.test(path)).sort();

@@ -31,7 +31,7 @@ it("refuses the snapshot and the backup of a newer cluster version", () =>
       await reader.expect(members.length);
     });
     onTestFinished(() => void vi.restoreAllMocks());
-    await node.revokeCertificate("A0");
+    await node.revokeCertificate("A0", { skipChecksum: true });
     await node.snapshot();
     await node.backup("/newer.backup");
     await node.close();

@@ -1,7 +1,9 @@
+import type { X509Certificate } from "node:crypto";
 import type { NodeId } from "@octopii/interfaces";
 import type { DisplacedHistory } from "../types/backup.ts";
 import type { CallOptions } from "../types/call-options.ts";
 import type { AdminRequest } from "./admin-request.ts";
+import { findSerialNumber } from "./find-serial-number.ts";
 
 /**
  * Membership and leadership operations. Any node or client accepts them and forwards them to the
@@ -101,9 +103,15 @@ export interface ClusterAdmin {
    * connections when it applies the change, and rejects new ones. Resolves once the leader has.
    * Rejected for the caller's own certificate, and if the voters that use other certificates could
    * not form a quorum. Does nothing if it is already revoked.
-   * @param serialNumber - Hexadecimal, as `readCertificate` or `openssl x509 -serial` reports it.
+   * @param certificate - The certificate, as PEM or parsed, or its hexadecimal serial number. A
+   *   cluster has no list of issued certificates, so a mistyped number would revoke nothing. The
+   *   numbers that Octopii issues therefore end in a checksum, and any other number is rejected.
+   * @param options - `skipChecksum` accepts a number from another CA or an older release.
    */
-  revokeCertificate(serialNumber: string, options?: CallOptions): Promise<void>;
+  revokeCertificate(
+    certificate: string | Uint8Array | X509Certificate,
+    options?: CallOptions & { readonly skipChecksum?: boolean },
+  ): Promise<void>;
   /**
    * Returns the serial numbers of the revoked certificates, sorted. It is a linearizable read, and
    * needs the permission `query`.
@@ -161,8 +169,12 @@ export abstract class AdminBase implements ClusterAdmin {
     return this.#change({ type: "resetTime" }, options);
   }
 
-  revokeCertificate(serialNumber: string, options: CallOptions = {}): Promise<void> {
-    return this.#change({ type: "revoke", serialNumber }, options);
+  async revokeCertificate(
+    certificate: string | Uint8Array | X509Certificate,
+    { skipChecksum, ...options }: CallOptions & { readonly skipChecksum?: boolean } = {},
+  ): Promise<void> {
+    const serialNumber = findSerialNumber(certificate, skipChecksum === true);
+    await this.#change({ type: "revoke", serialNumber }, options);
   }
 
   turnOffBackup(options: CallOptions = {}): Promise<void> {

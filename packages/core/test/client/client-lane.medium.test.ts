@@ -188,7 +188,7 @@ describe("the permissions of a client's transfers", () => {
     const { run, fail, lane, world, leader, listHolders } = await start();
     const sending = captureError(lane.sendBytes(2, large, slowly));
     await world.runFor(500);
-    await run(leader().revokeCertificate("AB"));
+    await run(leader().revokeCertificate("AB", { skipChecksum: true }));
     expect(await run(sending)).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED" });
     expect(await fail(lane.sendBytes(2, small, named))).toMatchObject({
       code: "OCTOPII_IDENTITY_REJECTED",

@@ -228,7 +228,7 @@ describe("a client's live query", () => {
     const { values, ended } = collect(counter.live(client, "read"));
     await world.runUntil(() => values.length === 1);
     if (code === "PERMISSION_DENIED") isAllowed = false;
-    else await run(leader().revokeCertificate("0ADA"));
+    else await run(leader().revokeCertificate("0ADA", { skipChecksum: true }));
     expect(await run(ended)).toMatchObject({ code: `OCTOPII_${code}` });
   });
 

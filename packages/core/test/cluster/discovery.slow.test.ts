@@ -309,7 +309,7 @@ describe("scaling", () => {
   ])("does not readmit a replica whose name leads to %s", async (_, changes) => {
     const set = await startSet(10, [1, 2, 3, 4]);
     await remove(set, 4);
-    await set.world.runUntilSettled(set.node(1).revokeCertificate("0BAD"));
+    await set.world.runUntilSettled(set.node(1).revokeCertificate("0BAD", { skipChecksum: true }));
     const identity = { ...createReplicaIdentity(4), ...changes };
     const host = set.world.process("10.0.0.9", { identity });
     const rpc = createRpc({ clock: host.clock, scheduler: host.scheduler });

@@ -1,3 +1,5 @@
+import { X509Certificate } from "node:crypto";
+import { createAuthority, issueClientCertificate } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import {
@@ -19,6 +21,7 @@ const asClient = (name: string, role: string, serialNumber: string) =>
   ({ name, cluster: "test", nodeId: null, role, serialNumber }) as PeerIdentity;
 const admin = asClient("root", "admin", "AD");
 const ada = asClient("ada", "read-write", "0ADA");
+const unchecked = { skipChecksum: true };
 const rejected = { code: "OCTOPII_IDENTITY_REJECTED", outcome: "failed" };
 const changeRejected = (text: string) => ({
   code: "OCTOPII_CORE_CHANGE_REJECTED",
@@ -73,7 +76,7 @@ describe("revokeCertificate", () => {
     const store = keyValueClient(connect(ada));
     await run(store.put("k", bytes("v")));
     const root = connect(admin, [follower]);
-    await run(root.revokeCertificate("a:da"));
+    await run(root.revokeCertificate("a:da", unchecked));
     for (const { closed } of open)
       expect(await run(closed)).toMatchObject({
         by: "remote",
@@ -82,7 +85,7 @@ describe("revokeCertificate", () => {
     await expect(run(store.put("k", bytes("w")))).rejects.toMatchObject(rejected);
     for (const id of [1, 2, 3]) await expectRejectedBy(id);
     await run(keyValueClient(connect({ ...ada, serialNumber: "0ADB" })).put("k", bytes("x")));
-    await run(root.revokeCertificate("0ADA"));
+    await run(root.revokeCertificate("0ADA", unchecked));
     expect(await run(root.listRevokedCertificates())).toEqual(["0ADA"]);
   });
 
@@ -90,7 +93,7 @@ describe("revokeCertificate", () => {
     "holds from the first moment after a restart from a %s",
     async (source) => {
       const { world, run, boot, node, follower, expectRejectedBy } = await start();
-      await run(node(follower).revokeCertificate("0ADA"));
+      await run(node(follower).revokeCertificate("0ADA", unchecked));
       await run(node(follower).listRevokedCertificates());
       if (source === "snapshot") await run(node(follower).snapshot());
       for (const id of [1, 2, 3]) world.process(`n${id}`).crash();
@@ -103,7 +106,7 @@ describe("revokeCertificate", () => {
   it("reaches a node that was down, and one that joins from a snapshot", async () => {
     const { world, run, boot, node, leader, follower, expectRejectedBy } = await start();
     world.process(`n${follower}`).crash();
-    await run(node(leader).revokeCertificate("0ADA"));
+    await run(node(leader).revokeCertificate("0ADA", unchecked));
     await run(node(leader).snapshot());
     await run(boot(follower));
     await run(boot(4, { members: listForJoin(4), join: address(leader) }));
@@ -119,7 +122,7 @@ describe("revokeCertificate", () => {
     async (role) => {
       const { world, run, connect, node, logs, other, ...cluster } = await start();
       const id = cluster[role];
-      await run(connect(admin, [other]).revokeCertificate(`0${id}`));
+      await run(connect(admin, [other]).revokeCertificate(`0${id}`, unchecked));
       await world.runFor(3_000);
       const { lastIndex } = node(id).status();
       await run(keyValueClient(node(other)).put("k", bytes("v")));
@@ -153,13 +156,13 @@ describe("revokeCertificate", () => {
       { addresses: [1, 2, 3].map(address) },
       { transport: Object.assign(Object.create(transport), { connect }), clock, scheduler, random },
     );
-    await run(client.revokeCertificate(`0${cluster[revoked]}`));
+    await run(client.revokeCertificate(`0${cluster[revoked]}`, unchecked));
     expect(await run(client.listRevokedCertificates())).toEqual([`0${cluster[revoked]}`]);
   });
 
   it("denies a call that a member forwards for a revoked certificate", async () => {
     const { run, connect, node, leader, follower } = await start();
-    await run(node(leader).revokeCertificate("AD"));
+    await run(node(leader).revokeCertificate("AD", unchecked));
     const request = { type: "transfer", id: leader } as const;
     const member = connect({ ...asNode(follower), serialNumber: `0${follower}` }, [leader]);
     await expect(
@@ -170,10 +173,45 @@ describe("revokeCertificate", () => {
     });
   });
 
+  it("rejects a mistyped serial number, and accepts the certificate itself", async () => {
+    const authority = await createAuthority({ cluster: "test" });
+    const issue = () => issueClientCertificate(authority, { cluster: "test", name: "laptop" });
+    const issued = [await issue(), await issue(), await issue(), await issue()] as const;
+    const parsed = issued.map(({ certificate }) => new X509Certificate(certificate));
+    const serials = parsed.map(({ serialNumber }) => serialNumber);
+    const [serial = ""] = serials;
+    const { run, connect, node, leader } = await start();
+    const client = connect(admin);
+    const typo = serial.slice(0, 9) + (serial[9] === "8" ? "B" : "8") + serial.slice(10);
+    const mistakes = [
+      [typo, "checksum"],
+      [serial.slice(0, -2), "checksum"],
+      [authority.certificate, "a CA"],
+      [issued[0].privateKey, "no valid certificate"],
+    ] as const;
+    for (const target of [client, node(leader)])
+      for (const [value, text] of mistakes)
+        await expect(run(target.revokeCertificate(value))).rejects.toMatchObject(
+          changeRejected(text),
+        );
+    expect(await run(client.listRevokedCertificates())).toEqual([]);
+
+    const spelled = serial.toLowerCase().replace(/..\B/g, "$&:");
+    const bundle = issued[1].privateKey + issued[1].certificate + authority.certificate;
+    for (const value of [
+      spelled,
+      bundle,
+      Buffer.from(issued[2].certificate),
+      new X509Certificate(issued[3].certificate),
+    ])
+      await run(client.revokeCertificate(value));
+    expect(await run(client.listRevokedCertificates())).toEqual(serials.toSorted());
+  });
+
   it("needs the admin role and a valid serial number", async () => {
     const { run, connect } = await start();
     const client = connect(ada);
-    await expect(run(client.revokeCertificate("AD"))).rejects.toMatchObject({
+    await expect(run(client.revokeCertificate("AD", unchecked))).rejects.toMatchObject({
       code: "OCTOPII_PERMISSION_DENIED",
     });
     await expect(run(client.call(proposeMethod, encodeRevoke("AD")))).rejects.toMatchObject(
@@ -187,10 +225,10 @@ describe("revokeCertificate", () => {
 
   it("locks out neither the caller nor a quorum, even with concurrent calls", async () => {
     const { run, connect, node, leader, follower, other } = await start();
-    await expect(run(connect(admin, [follower]).revokeCertificate("ad"))).rejects.toMatchObject(
-      changeRejected("caller's own"),
-    );
-    const revoke = (id: number) => node(leader).revokeCertificate(`0${id}`);
+    await expect(
+      run(connect(admin, [follower]).revokeCertificate("ad", unchecked)),
+    ).rejects.toMatchObject(changeRejected("caller's own"));
+    const revoke = (id: number) => node(leader).revokeCertificate(`0${id}`, unchecked);
     const results = await run(Promise.allSettled([follower, other].map(revoke)));
     expect(results.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
     await expect(run(revoke(leader))).rejects.toMatchObject(changeRejected("not a quorum"));
@@ -200,7 +238,7 @@ describe("revokeCertificate", () => {
   it("waits for a slow voter that the quorum needs", async () => {
     const { world, run, node, leader, follower, other } = await start({ idleTimeoutMs: 10_000 });
     world.process(`n${other}`).pause();
-    const revoked = Promise.allSettled([node(leader).revokeCertificate(`0${follower}`)]);
+    const revoked = Promise.allSettled([node(leader).revokeCertificate(`0${follower}`, unchecked)]);
     await world.runFor(2_000);
     world.process(`n${other}`).resume();
     expect(await run(revoked)).toMatchObject([{ status: "fulfilled" }]);
@@ -209,10 +247,10 @@ describe("revokeCertificate", () => {
   it("does not count on a voter that is down", async () => {
     const { world, run, node, leader, follower, other } = await start();
     world.process(`n${other}`).crash();
-    await expect(run(node(leader).revokeCertificate(`0${follower}`))).rejects.toMatchObject(
-      changeRejected(`node ${follower} uses it`),
-    );
-    await run(node(leader).revokeCertificate(`0${other}`));
+    await expect(
+      run(node(leader).revokeCertificate(`0${follower}`, unchecked)),
+    ).rejects.toMatchObject(changeRejected(`node ${follower} uses it`));
+    await run(node(leader).revokeCertificate(`0${other}`, unchecked));
   });
 });
 
@@ -296,7 +334,7 @@ describe("a peer without a serial number", () => {
   it("is rejected from the first revocation on, also on an open connection", async () => {
     const { run, createHost, connect, node, leader } = await start();
     const open = await run(createHost(anonymous).transport.connect(address(leader)));
-    await run(node(leader).revokeCertificate("0ADA"));
+    await run(node(leader).revokeCertificate("0ADA", unchecked));
     expect((await run(open.closed)).reason).toContain("must report peer.serialNumber");
     expect(() => node(leader).checkPermission(anonymous, "query")).toThrow("no serial number");
     for (const peer of [
@@ -309,14 +347,14 @@ describe("a peer without a serial number", () => {
 
   it("cannot lock itself out", async () => {
     const { run, connect } = await start();
-    await expect(run(connect(anonymous).revokeCertificate("0ADA"))).rejects.toMatchObject(
-      changeRejected("no serial number"),
-    );
+    await expect(
+      run(connect(anonymous).revokeCertificate("0ADA", unchecked)),
+    ).rejects.toMatchObject(changeRejected("no serial number"));
   });
 
   it("prevents a revocation if it is a voter", async () => {
     const { run, leader } = await startCluster(keyValueStore);
-    await expect(run(leader().revokeCertificate("0ADA"))).rejects.toMatchObject(
+    await expect(run(leader().revokeCertificate("0ADA", unchecked))).rejects.toMatchObject(
       changeRejected("no serial number"),
     );
   });

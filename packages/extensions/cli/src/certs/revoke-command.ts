@@ -1,7 +1,7 @@
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
 import { readCertificate } from "@octopii/certificates";
-import { addSerialChecksum } from "@octopii/common";
+import { hasSerialChecksum } from "@octopii/common";
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.ts";
 import { runChange, runRead } from "../client/requests.ts";
@@ -28,8 +28,6 @@ A revocation does not exclude anyone who has the cluster's secret.
 
 Exit codes: 0 success; 1 rejected, no quorum, or unknown outcome; 2 invalid
 input.`;
-
-const serialDigits = 32;
 
 interface RevokeOptions {
   readonly serial?: string;
@@ -59,11 +57,15 @@ async function revoke(
   await withCluster(invocation, async ({ client, config, timeoutMs, io }) => {
     if (cluster !== null && cluster !== config.cluster)
       throw usageError(`${file} is for cluster ${cluster}, not ${config.cluster}`);
-    await runChange((limits) => client.revokeCertificate(serialNumber, limits), {
-      what: `certificate ${serialNumber} was revoked`,
-      check: "octopii certs revoked",
-      timeoutMs,
-    });
+    // `identify` has read the number from a certificate, or has checked it.
+    await runChange(
+      (limits) => client.revokeCertificate(serialNumber, { ...limits, skipChecksum: true }),
+      {
+        what: `certificate ${serialNumber} was revoked`,
+        check: "octopii certs revoked",
+        timeoutMs,
+      },
+    );
     warnOfSecret({ config, io });
     const text =
       holder === null
@@ -108,7 +110,7 @@ async function validateSerialNumber(text: string, log: string | undefined): Prom
     throw usageError(`--serial must be pairs of hexadecimal digits, not ${text}`);
   const digits = text.replaceAll(":", "").toUpperCase();
   if (log === undefined) {
-    if (digits.length === serialDigits && addSerialChecksum(digits) === digits) return;
+    if (hasSerialChecksum(digits)) return;
     throw inputError(
       `The checksum of ${text} does not match, so nothing was revoked. Correct the number. If it is from another CA or an older release, pass the audit log or the CA's index to --listed-in.`,
     );
