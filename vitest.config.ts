@@ -3,24 +3,11 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import "./packages/internal/system/generate-thread-source.mjs";
-import { listPackages } from "./tools/shared/workspace.ts";
+import { sourceCondition } from "./tools/shared/workspace.ts";
 import { checkQuic, titleWithoutQuic } from "./tools/suite/check-quic.ts";
 
-// The mutation tool's copies share this repository's node_modules. Without an alias, their tests
-// would load the original helpers, and through them the sources without the mutant.
-const helpers = {
-  manifest: { name: "@octopii/test-helpers" },
-  directory: join(import.meta.dirname, "tools/test-helpers"),
-};
-const packages = [...listPackages(import.meta.dirname), helpers];
-
 /** Package names resolve to their `src` folders, so tests need no build. */
-const resolve = {
-  alias: packages.flatMap(({ manifest: { name }, directory }) => [
-    { find: new RegExp(`^${name}$`), replacement: join(directory, "src/index.ts") },
-    { find: new RegExp(`^${name}/(.+)$`), replacement: join(directory, "src/$1") },
-  ]),
-};
+const ssr = { resolve: { conditions: [sourceCondition, "node"] } };
 
 // The tests of examples/nextjs need its dependencies, so tools/install/test runs them in a copy.
 const exclude = ["**/node_modules/**", "examples/nextjs/**"];
@@ -74,7 +61,7 @@ function createProject(name: string, isolate: boolean, include: string[], except
     expect: { poll: { timeout: 20_000 } },
     env,
   };
-  return { resolve, test };
+  return { ssr, test };
 }
 
 export default defineConfig({
@@ -84,7 +71,7 @@ export default defineConfig({
     maxWorkers: availableParallelism() + 1,
     ...(!hasQuic && { testNamePattern: titleWithoutQuic }),
     // Transforming the sources takes most of the time of a short run. The cache is not in its
-    // default place, node_modules, because the mutation tool's copies share that folder.
+    // default place, node_modules, because the mutation tool copies that folder.
     fsModuleCache: true,
     fsModuleCachePath: join(import.meta.dirname, ".cache/transformed"),
     // Test files share processes and loaded modules, because isolating them took a third of the run

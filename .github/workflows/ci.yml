@@ -81,7 +81,10 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/install-tools && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
       - run: npx -y pnpm@12 build
-      - run: sudo -E env "PATH=$PATH" node_modules/.bin/tsx tools/suite/main.ts --tier full root chaos
+      - run: >-
+          sudo env "PATH=$PATH" "CI=$CI" "HOME=$HOME"
+          "OCTOPII_TEST_REQUIRE_QUIC=$OCTOPII_TEST_REQUIRE_QUIC"
+          node tools/suite/main.ts --tier full root chaos
 
   full:
     name: ${{ matrix.part }}

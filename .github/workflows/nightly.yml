@@ -108,4 +108,4 @@ jobs:
       - run: .ci/install-tools --long && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
       # The base image is built from Debian's packages, whose signing keys Ubuntu lacks.
       - run: sudo apt-get install -y debian-archive-keyring
-      - run: sudo -E env "PATH=$PATH" npx -y pnpm@12 test:long build ${{ matrix.part }}
+      - run: sudo env "PATH=$PATH" "CI=$CI" "HOME=$HOME" npx -y pnpm@12 test:long build ${{ matrix.part }}

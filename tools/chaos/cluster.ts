@@ -22,7 +22,7 @@ import type { NodeConfig } from "./node.ts";
 
 const cluster = "chaos";
 const size = 5;
-const program = [process.execPath, "--import", "tsx", join(import.meta.dirname, "node.ts")];
+const program = [process.execPath, join(import.meta.dirname, "node.ts")];
 /** The mount option of a healthy disk. A tmpfs uses memory only for what it stores. */
 export const diskSize = "size=16g";
 

@@ -31,7 +31,7 @@ const namespaces = [...isolate, "--mount", "--pid", "--mount-proc", "--kill-chil
 export function createChaosCommand(options: ChaosOptions): [program: string, args: string[]] {
   const isolationProblem = checkNamespaces() ?? checkMounts();
   const argument = JSON.stringify({ ...options, isolationProblem } satisfies RunOptions);
-  const node = [process.execPath, "--import", "tsx", join(import.meta.dirname, "main.ts")];
+  const node = [process.execPath, join(import.meta.dirname, "main.ts")];
   const [program = "", ...args] = [...(isolationProblem === null ? namespaces : []), ...node];
   return [program, [...args, argument]];
 }

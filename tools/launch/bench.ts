@@ -60,7 +60,7 @@ async function run(name: string): Promise<string> {
   const recorded = values.record ? [`results/${name}.json`] : [];
   const file = typeof values.json === "string" ? [resolve(values.json)] : recorded;
   const flags = benchmarks[name]?.needsGc ? ["--expose-gc"] : [];
-  const args = [...flags, "--import", "tsx", "src/main.ts", name, ...file];
+  const args = [...flags, "src/main.ts", name, ...file];
   const child = spawn(process.execPath, args, {
     cwd: resolve(repositoryRoot, "bench"),
     stdio: ["ignore", "inherit", "inherit"],

@@ -10,7 +10,7 @@ import { listEntries, listPublicPackages } from "../shared/workspace.ts";
 import { findUnnamedTypes } from "./find-unnamed-types.ts";
 
 const { values } = parseCommandLine(
-  `Usage: tsx tools/lint/api-reports.ts [--update]
+  `Usage: node tools/lint/api-reports.ts [--update]
 
 Fails if a report in packages/NAME/api differs from the built declarations, or if a function
 returns a type that no entry point exports.

@@ -4,25 +4,8 @@ import { join } from "node:path";
 import { cruise, type ICruiseResult } from "dependency-cruiser";
 import { isTypeScript, listFiles } from "../shared/files.ts";
 import { repositoryRoot } from "../shared/root.ts";
-import { listEntries, listPackages, toSourcePath } from "../shared/workspace.ts";
 
 const topFolders = ["packages", "examples", "bench", "tools"];
-
-/**
- * Maps package names to their sources, so that the rules need no build. Longer names come first,
- * because the resolver uses the first matching prefix.
- */
-function createSourceAliases(root: string): Record<string, string> {
-  const aliases = listPackages(root).flatMap(({ directory, manifest }) =>
-    listEntries(manifest)
-      .filter(({ importable }) => importable)
-      .map(({ specifier, file }): [string, string] => [
-        specifier,
-        join(directory, toSourcePath(file)),
-      ]),
-  );
-  return Object.fromEntries(aliases.sort(([a], [b]) => b.length - a.length));
-}
 
 const { forbidden, options } = createRequire(import.meta.url)(
   join(repositoryRoot, ".dependency-cruiser.cjs"),
@@ -30,7 +13,7 @@ const { forbidden, options } = createRequire(import.meta.url)(
 const { output } = await cruise(
   topFolders,
   { ...options, baseDir: repositoryRoot, validate: true, ruleSet: { forbidden } },
-  { ...options.enhancedResolveOptions, alias: createSourceAliases(repositoryRoot) },
+  options.enhancedResolveOptions,
 );
 const {
   modules,

@@ -3,7 +3,13 @@ import { join, posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { stagingFolder } from "../release/stage-package.ts";
 import { isTypeScript, listFiles } from "../shared/files.ts";
-import { listPackages, readJson, type WorkspacePackage } from "../shared/workspace.ts";
+import {
+  listPackages,
+  readJson,
+  sourceCondition,
+  toSourcePath,
+  type WorkspacePackage,
+} from "../shared/workspace.ts";
 
 /** Checks the manifest, the license and the project references of each package. */
 export function inspectPackages(root: string): string[] {
@@ -30,7 +36,7 @@ function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
       ...(manifest.scripts as object),
       test: `pnpm -w run test:unit ${path}/${testOption}`,
       ...(manifest.private !== true && {
-        prepack: `node --import tsx ${posix.relative(path, "tools/release/prepack.ts")}`,
+        prepack: `node ${posix.relative(path, "tools/release/prepack.ts")}`,
       }),
     },
     ...(manifest.private !== true && {
@@ -41,6 +47,13 @@ function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
   const problems = Object.entries(expected)
     .filter(([field, value]) => !isDeepStrictEqual(manifest[field], value))
     .map(([field, value]) => `"${field}" in package.json must be ${JSON.stringify(value)}`);
+  // Without the condition, tests would silently run the package's last build.
+  for (const [subpath, target] of Object.entries(manifest.exports ?? {})) {
+    if (manifest.private === true || typeof target === "string") continue;
+    const source = [sourceCondition, `./${toSourcePath(target.default ?? "")}`];
+    if (!isDeepStrictEqual(Object.entries(target)[0], source))
+      problems.push(`the export "${subpath}" must begin with "${source.join('": "')}"`);
+  }
   const copy = join(directory, "LICENSE");
   const isCopied =
     existsSync(copy) && readFileSync(copy).equals(readFileSync(join(root, "LICENSE")));

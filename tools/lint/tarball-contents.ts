@@ -53,6 +53,10 @@ export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[
     ...[...files.keys()]
       .filter((path) => /^\/\/# sourceMappingURL=/m.test(text(path)))
       .map((path) => `${path} refers to a source map`),
+    ...Object.values(manifest.exports ?? {})
+      .flatMap((target) => (typeof target === "string" ? [] : Object.entries(target)))
+      .filter(([condition]) => condition !== "types" && condition !== "default")
+      .map(([condition]) => `the packed package.json has the export condition ${condition}`),
     ...checkRanges(manifest),
     ...[...files.keys()]
       .filter((path) => /^dist\/.+\.(js|d\.ts)$/.test(path))

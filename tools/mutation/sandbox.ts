@@ -1,32 +1,31 @@
-import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { repositoryRoot } from "../shared/root.ts";
-import { listPackages } from "../shared/workspace.ts";
 import type { Mutant } from "./mutant.ts";
 import { applyPatch } from "./patch.ts";
 
-const generatedFolders = new Set(["node_modules", "dist", ".cache", ".turbo"]);
+const omittedFolders = new Set([".pnpm", "dist", ".cache", ".turbo"]);
 
-/** Copies the packages into `sandbox`, so that mutants never touch the working tree. */
+/**
+ * Copies the packages into `sandbox`, so that mutants never touch the working tree. The links in
+ * `node_modules` are relative, so a package's name resolves to its copy, which has the mutant.
+ */
 export function createSandbox(sandbox: string): void {
   mkdirSync(sandbox, { recursive: true });
   for (const path of [
+    "node_modules",
     "packages",
     "tools",
     "package.json",
     "tsconfig.base.json",
-    "tsconfig.sources.json",
     "vitest.config.ts",
   ])
     cpSync(join(repositoryRoot, path), join(sandbox, path), {
       recursive: true,
-      filter: (source) => !generatedFolders.has(basename(source)),
+      verbatimSymlinks: true,
+      filter: (source) => !omittedFolders.has(basename(source)),
     });
-  const folders = listPackages(repositoryRoot).map(({ path }) => path);
-  for (const folder of [".", ...folders]) {
-    const modules = join(repositoryRoot, folder, "node_modules");
-    if (existsSync(modules)) symlinkSync(modules, join(sandbox, folder, "node_modules"));
-  }
+  symlinkSync(join(repositoryRoot, "node_modules/.pnpm"), join(sandbox, "node_modules/.pnpm"));
 }
 
 /** Applies a mutant to the sandbox, calls `action`, and restores the original file. */

@@ -87,6 +87,6 @@ export async function publishCopy({ env }: Registry, cwd: string): Promise<strin
     placeholderUrl,
   );
   // After a manual release, the workflow uploads again. It must recognize every package.
-  await runStep({ cwd, env }, "pnpm", "exec", "tsx", "tools/release/upload.ts", ".cache/release");
+  await runStep({ cwd, env }, process.execPath, "tools/release/upload.ts", ".cache/release");
   return version;
 }

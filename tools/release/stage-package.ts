@@ -4,7 +4,7 @@ import { dirname, join, posix } from "node:path";
 import { findReachableFiles } from "../lint/tarball-contents.ts";
 import { readText } from "../shared/files.ts";
 import { repositoryRoot } from "../shared/root.ts";
-import type { Manifest, WorkspacePackage } from "../shared/workspace.ts";
+import { type Manifest, sourceCondition, type WorkspacePackage } from "../shared/workspace.ts";
 
 /** The folder of a package that pnpm packs: its `publishConfig.directory`. */
 export const stagingFolder = ".cache/package";
@@ -54,7 +54,10 @@ export function stagePackage(
       gitHead: readGitHead(),
     }),
   };
-  write("package.json", JSON.stringify({ ...manifest, ...fields }, null, 2));
+  // The package has no sources, so no export may point to them.
+  const omitSources = (key: string, value: unknown) =>
+    key === sourceCondition ? undefined : value;
+  write("package.json", JSON.stringify({ ...manifest, ...fields }, omitSources, 2));
 }
 
 /** Returns the hash of the commit that is checked out. */

@@ -49,7 +49,7 @@ export function createToolEnvironment(): NodeJS.ProcessEnv {
 
 /** Returns the command line that runs a TypeScript file of this repository. */
 export function scriptCommand(path: string, ...args: string[]): [command: string, args: string[]] {
-  return [process.execPath, ["--import", "tsx", join(repositoryRoot, path), ...args]];
+  return [process.execPath, [join(repositoryRoot, path), ...args]];
 }
 
 /** The delay between SIGTERM and SIGKILL. */

@@ -1,6 +1,12 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
+/**
+ * The export condition that resolves the name of a published package to its source, as in
+ * `node --conditions=octopii-source`. Private packages always resolve to theirs.
+ */
+export const sourceCondition = "octopii-source";
+
 /** The fields of a `package.json` that the tools here read. */
 export interface Manifest {
   readonly name: string;

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { build } from "tsup";
 import "../../packages/internal/system/generate-thread-source.mjs";
+import { sourceCondition } from "../shared/workspace.ts";
 
 /**
  * Bundles program.ts with the current sources of the packages, and returns the bundle's path.
@@ -15,7 +16,10 @@ export async function buildSimulator(root: string, name: string): Promise<string
     format: "esm",
     target: "node26",
     outExtension: () => ({ js: ".mjs" }),
-    tsconfig: join(root, "tsconfig.sources.json"),
+    tsconfig: join(root, "tsconfig.base.json"),
+    esbuildOptions(options) {
+      options.conditions = [sourceCondition, "module"];
+    },
     // Real nodes load these lazily, and simulated ones never do.
     noExternal: [/^(?!@matrixai\/quic|@aws-sdk|age-encryption|piscina)/],
     external: [/^@matrixai\/quic/, /^@aws-sdk/, "age-encryption", "piscina"],

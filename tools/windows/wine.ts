@@ -1,21 +1,37 @@
 /** Runs Windows' Node.js under Wine, in a copy of the built packages. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, existsSync, writeFileSync } from "node:fs";
+import { cpSync, writeFileSync } from "node:fs";
 import { open, readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { parse } from "yaml";
+import { stagePackage } from "../release/stage-package.ts";
 import { readText } from "../shared/files.ts";
 import { findProgram } from "../shared/find-program.ts";
 import { registryEnv } from "../shared/registry.ts";
 import { repositoryRoot } from "../shared/root.ts";
 import { run, runStep } from "../shared/run.ts";
-import { listPackages } from "../shared/workspace.ts";
+import { listPackages, listPublicPackages } from "../shared/workspace.ts";
 
 const nodeVersion = "26.15.0";
 const timeoutMs = 900_000;
 /** What the tests import besides the packages' dependencies. */
 const testDependencies = ["@peculiar/x509", "esbuild", "fast-check", "reflect-metadata", "vitest"];
+
+/** The copy has no links from the packages' names to their sources, so Vitest needs aliases. */
+const vitestConfig = `
+import { join } from "node:path";
+import { listPackages } from "./tools/shared/workspace.ts";
+import config from "./vitest.base.ts";
+
+const alias = listPackages(import.meta.dirname).flatMap(({ directory, manifest: { name } }) => [
+  { find: new RegExp("^" + name + "$"), replacement: join(directory, "src/index.ts") },
+  { find: name, replacement: join(directory, "src") },
+]);
+const helpers = join(import.meta.dirname, "tools/test-helpers/src");
+alias.push({ find: "@octopii/test-helpers", replacement: helpers });
+for (const project of config.test.projects) project.resolve = { alias };
+export default config;`;
 
 /** Lists the npm packages to install, in the versions that the repository uses. */
 function listDependencies(): Record<string, string> {
@@ -92,14 +108,11 @@ export class Wine {
     const filter = (path: string) => !["node_modules", "dist"].includes(basename(path));
     for (const path of ["packages", "tools/shared", "tools/suite", "tools/test-helpers"])
       cpSync(join(repositoryRoot, path), join(this.directory, path), { recursive: true, filter });
-    for (const name of ["vitest.config.ts", "tsconfig.base.json"])
-      cpSync(join(repositoryRoot, name), join(this.directory, name));
-    for (const { directory, manifest } of listPackages(repositoryRoot)) {
-      if (!existsSync(join(directory, "dist"))) continue;
-      const installed = join(this.directory, "node_modules", manifest.name);
-      for (const name of ["package.json", "dist"])
-        cpSync(join(directory, name), join(installed, name), { recursive: true });
-    }
+    cpSync(join(repositoryRoot, "tsconfig.base.json"), join(this.directory, "tsconfig.base.json"));
+    cpSync(join(repositoryRoot, "vitest.config.ts"), join(this.directory, "vitest.base.ts"));
+    writeFileSync(join(this.directory, "vitest.config.ts"), vitestConfig);
+    for (const pkg of listPublicPackages(repositoryRoot))
+      stagePackage(pkg, join(this.directory, "node_modules", pkg.manifest.name), pkg.manifest);
   }
 
   async #run(args: readonly string[]): Promise<string> {

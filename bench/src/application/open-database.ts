@@ -30,11 +30,8 @@ export async function openDatabase(
 }
 
 async function startThread(workerData: StartOptions): Promise<Store<typeof loadStore>> {
-  // A worker does not inherit the loader of tsx.
-  const tsx = JSON.stringify(import.meta.resolve("tsx/esm/api"));
-  const file = JSON.stringify(new URL("node-thread.ts", import.meta.url));
-  const source = `import(${tsx}).then((tsx) => tsx.register()).then(() => import(${file}))`;
-  await once(new Worker(source, { eval: true, execArgv: [], workerData }), "message");
+  const file = new URL("node-thread.ts", import.meta.url);
+  await once(new Worker(file, { execArgv: [], workerData }), "message");
   return connect<typeof loadStore>({ directory: workerData.directory as string });
 }
 

@@ -64,7 +64,7 @@ function countErrors(outages: readonly Outage[]): number {
 }
 
 async function runSeries(series: Series): Promise<Outage[]> {
-  const script = [process.execPath, "--import", "tsx", join(import.meta.dirname, "series.ts")];
+  const script = [process.execPath, join(import.meta.dirname, "series.ts")];
   const [program = "", ...args] = [...(series.event === "partitioned" ? isolate : []), ...script];
   const child = spawn(program, [...args, JSON.stringify(series)], {
     stdio: ["ignore", "pipe", "inherit"],

@@ -13,7 +13,7 @@ export async function runIsolated(script: string): Promise<Row[]> {
     return [];
   }
   const path = `${import.meta.dirname}/${script}.ts`;
-  const [program = "", ...args] = [...isolate, process.execPath, "--import", "tsx", path];
+  const [program = "", ...args] = [...isolate, process.execPath, path];
   const child = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, "exit")]);
   if (code !== 0) throw new Error(`${script} exited with ${code}.`);

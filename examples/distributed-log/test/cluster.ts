@@ -23,8 +23,8 @@ export async function createWorkspace() {
   const env = { ...process.env, BASE_PORT: String(basePort) };
 
   function run(file: string, ...args: string[]) {
-    const program = ["--import", import.meta.resolve("tsx"), resolve(`../src/${file}.ts`)];
-    const child = spawn(process.execPath, [...program, ...args], { cwd, env });
+    const program = resolve(`../src/${file}.ts`);
+    const child = spawn(process.execPath, [program, ...args], { cwd, env });
     const exitCode = once(child, "close").then(() => child.exitCode);
     const lines: string[] = [];
     const errors: string[] = [];

@@ -9,7 +9,6 @@ import { buildSync } from "esbuild";
 const { outputFiles } = buildSync({
   absWorkingDir: import.meta.dirname,
   entryPoints: ["src/file-system/file-thread-main.ts"],
-  alias: { "@octopii/common": "../common/src/index.ts" },
   external: ["@octopii/interfaces"],
   bundle: true,
   platform: "node",

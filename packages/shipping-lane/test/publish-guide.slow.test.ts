@@ -2,14 +2,12 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
-import { fileURLToPath } from "node:url";
 import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { expect, it, onTestFinished } from "vitest";
 import { createShippingLane } from "../src/index.ts";
 
 const resolve = (path: string): URL => new URL(path, import.meta.url);
-const tsconfig = fileURLToPath(resolve("../../../tsconfig.sources.json"));
 
 async function setUp() {
   const directory = fs.mkdtempSync(`${tmpdir()}/octopii-publish-`);
@@ -30,10 +28,7 @@ async function setUp() {
   onTestFinished(() => transport.close());
   const start = (...args: string[]) => {
     const script = new URL("./support/publish-process.ts", import.meta.url);
-    const child = fork(script, [directory, ...args], {
-      execArgv: ["--import", "tsx"],
-      env: { ...process.env, TSX_TSCONFIG_PATH: tsconfig },
-    });
+    const child = fork(script, [directory, ...args], { execArgv: ["--conditions=octopii-source"] });
     onTestFinished(() => void child.kill("SIGKILL"));
     return child;
   };

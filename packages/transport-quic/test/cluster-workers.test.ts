@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 
 it("gives each worker of node:cluster its own UDP socket", async () => {
   const exec = fileURLToPath(new URL("./cluster-worker.ts", import.meta.url));
-  cluster.setupPrimary({ exec, execArgv: ["--import", "tsx"], args: [] });
+  cluster.setupPrimary({ exec, execArgv: ["--conditions=octopii-source"], args: [] });
   const workers = [cluster.fork(), cluster.fork()];
   onTestFinished(() => {
     for (const worker of workers) worker.process.kill("SIGKILL");

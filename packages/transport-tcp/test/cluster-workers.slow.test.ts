@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from "vitest";
 it("lets the workers of node:cluster listen on one fixed TCP port", async () => {
   const address = `127.0.0.1:${await reservePort()}`;
   const exec = fileURLToPath(new URL("./cluster-worker.ts", import.meta.url));
-  cluster.setupPrimary({ exec, execArgv: ["--import", "tsx"], args: [address] });
+  cluster.setupPrimary({ exec, execArgv: ["--conditions=octopii-source"], args: [address] });
   const workers = [cluster.fork(), cluster.fork()];
   onTestFinished(() => {
     for (const worker of workers) worker.process.kill("SIGKILL");

@@ -12,19 +12,14 @@ test("reports EMFILE, keeps acknowledged entries and recovers once descriptors a
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   try {
     const script = fileURLToPath(new URL("./support/child/few-descriptors.ts", import.meta.url));
-    const env = {
-      ...process.env,
-      // After a cache miss, tsx writes to and scans its cache in the background. That frees
-      // descriptors after the script has taken all the others.
-      TSX_DISABLE_CACHE: "1",
-      TSX_TSCONFIG_PATH: fileURLToPath(new URL("../../../tsconfig.sources.json", import.meta.url)),
-    };
-    const limited = 'ulimit -n 256 && exec "$0" --import tsx "$1" "$2"';
-    const { stdout } = await promisify(execFile)(
-      "sh",
-      ["-c", limited, process.execPath, script, directory],
-      { env },
-    );
+    const limited = 'ulimit -n 256 && exec "$0" --conditions=octopii-source "$1" "$2"';
+    const { stdout } = await promisify(execFile)("sh", [
+      "-c",
+      limited,
+      process.execPath,
+      script,
+      directory,
+    ]);
     const { read, segments, written, acknowledged, found, next, withoutRolling } = JSON.parse(
       stdout,
     ) as Record<string, number>;

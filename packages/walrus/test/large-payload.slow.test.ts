@@ -14,13 +14,9 @@ test("copies a 1 GiB payload once to write it and to read it, and not to recover
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   try {
     const script = fileURLToPath(new URL("./support/child/large-payload.ts", import.meta.url));
-    const env = {
-      ...process.env,
-      TSX_TSCONFIG_PATH: fileURLToPath(new URL("../../../tsconfig.sources.json", import.meta.url)),
-    };
     const run = async (step: "write" | "read"): Promise<Record<string, number>> => {
-      const args = ["--import", "tsx", script, directory, `${gib}`, step];
-      const { stdout } = await promisify(execFile)(process.execPath, args, { env });
+      const args = ["--conditions=octopii-source", script, directory, `${gib}`, step];
+      const { stdout } = await promisify(execFile)(process.execPath, args);
       return JSON.parse(stdout);
     };
     const writer = await run("write");

@@ -23,7 +23,9 @@ beforeAll(async () => {
   await build({
     config: false,
     entry: [fileURLToPath(new URL("./support/child/writer.ts", import.meta.url))],
-    tsconfig: fileURLToPath(new URL("../../../tsconfig.sources.json", import.meta.url)),
+    esbuildOptions(options) {
+      options.conditions = ["octopii-source"];
+    },
     outDir: programs,
     outExtension: () => ({ js: ".mjs" }),
     format: "esm",

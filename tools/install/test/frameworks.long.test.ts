@@ -322,7 +322,7 @@ describe("install-into", { timeout }, () => {
     collector.close();
     await node.close();`;
   const installInto = (args: string, added = {}) =>
-    runToEnd(repositoryRoot, `tsx tools/install/install-into.ts ${args}`, added);
+    runToEnd(repositoryRoot, `node tools/install/install-into.ts ${args}`, added);
   const expectMetrics = (output: string) => {
     expect(output).toMatch(/^octopii_node_running\{.*\} 1$/m);
     expect(output).toMatch(/^octopii_\w+_bucket\{.*\} [1-9]/m);

@@ -98,6 +98,21 @@ describe("inspectContents", () => {
       { "dist/types.d.ts": `export type A = import("@octopii/system").B;` },
       "dist/types.d.ts imports @octopii/system, which package.json does not depend on",
     ],
+    [
+      {
+        "package.json": JSON.stringify({
+          ...manifest,
+          exports: {
+            ".": {
+              "octopii-source": "./src/index.ts",
+              types: "./dist/index.d.ts",
+              default: "./dist/index.js",
+            },
+          },
+        }),
+      },
+      "the packed package.json has the export condition octopii-source",
+    ],
     [{ "dist/main.js": `import "fs";` }, "dist/main.js imports fs: write node:fs"],
     [
       {

@@ -70,8 +70,7 @@ it("continues a publication that failed halfway, once and from the same commit",
   write("tarballs.json", JSON.stringify(tarballs));
   // As in the workflow, the copy cannot import any dependency.
   cpSync(join(repositoryRoot, "tools/release/upload.ts"), join(cwd, "upload.mts"));
-  const tsx = join(repositoryRoot, "node_modules/.bin/tsx");
-  const upload = () => runStep({ cwd, env }, tsx, "upload.mts", cwd);
+  const upload = () => runStep({ cwd, env }, process.execPath, "upload.mts", cwd);
 
   await expect(upload()).rejects.toThrow("Publishing b@1.0.0 failed");
   write("tarballs.json", JSON.stringify(tarballs).replaceAll(gitHead, "2".repeat(40)));

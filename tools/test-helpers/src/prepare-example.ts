@@ -18,7 +18,7 @@ export function prepareExample(name: string, variables: NodeJS.ProcessEnv = {}) 
 
   function start(file: string, ...args: string[]) {
     const path = join(repositoryRoot, "examples", name, "src", file);
-    const child = spawn(process.execPath, ["--import", import.meta.resolve("tsx"), path, ...args], {
+    const child = spawn(process.execPath, [path, ...args], {
       cwd: directory,
       env,
     });

@@ -2,10 +2,8 @@
 import { type ChildProcess, type ForkOptions, fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { onTestFinished } from "vitest";
 import {
   createAuthority,
@@ -14,8 +12,6 @@ import {
 } from "../../../packages/certificates/src/index.ts";
 import type { TlsCredentials } from "../../../packages/interfaces/src/index.ts";
 import { reservePorts } from "./reserve-ports.ts";
-
-const tsx = pathToFileURL(createRequire(import.meta.url).resolve("tsx")).href;
 
 /**
  * Prepares the ports, certificates and directories of the nodes 1 to `size`, and starts no node.
@@ -71,7 +67,8 @@ export async function createRealCluster({ size = 3, cluster = "test" } = {}) {
     async fork(script: URL, id: number, changes: object = {}, forkOptions: ForkOptions = {}) {
       const argument = JSON.stringify({ ...(await getOptions(id)), ...changes });
       const child = fork(script, [argument], {
-        execArgv: ["--import", tsx],
+        // Vitest's flags would load the sources of other packages, which start far more slowly.
+        execArgv: [],
         stdio: "ignore",
         ...forkOptions,
       });

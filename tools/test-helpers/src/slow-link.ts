@@ -59,7 +59,7 @@ export async function createSlowLink(
     for (const namespace of namespaces) spawnSync("ip", ["netns", "del", namespace]);
   });
   const fork = (program: string, prefix: string[], script: URL, args: string[]): ChildProcess => {
-    const node = [process.execPath, "--import", "tsx", fileURLToPath(script), ...args];
+    const node = [process.execPath, fileURLToPath(script), ...args];
     const child = spawn(program, [...prefix, ...node], { stdio: ["ignore", 1, 2, "ipc"] });
     children.push(child);
     return child;

@@ -8,7 +8,7 @@ it("gives no port to two callers, in this process or another", async () => {
   const source = new URL("../src/reserve-ports.ts", import.meta.url);
   const program = `import { reservePorts } from "${source}";
     console.log(JSON.stringify(await reservePorts(3)));`;
-  const args = ["--import", import.meta.resolve("tsx"), "--input-type=module", "--eval", program];
+  const args = ["--input-type=module", "--eval", program];
   const { stdout } = await promisify(execFile)(process.execPath, args);
   expect(new Set([...own, ...JSON.parse(stdout)]).size).toBe(9);
 });

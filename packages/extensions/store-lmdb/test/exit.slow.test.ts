@@ -13,7 +13,7 @@ it.each([
 ])("exits while $state (warning: $warns, locked: $isLocked)", options, (expected) => {
   const directory = mkdtempSync(`${tmpdir()}/octopii-exit-`);
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const args = ["--import", "tsx", `${import.meta.dirname}/exiting-node.ts`, directory];
+  const args = [`${import.meta.dirname}/exiting-node.ts`, directory];
   const { status, stderr } = spawnSync(process.execPath, [...args, expected.state], options);
   expect(status, String(stderr)).toBe(0);
   expect(stderr.includes("exited with node 1 open")).toBe(expected.warns);

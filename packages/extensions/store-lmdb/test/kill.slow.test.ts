@@ -1,28 +1,22 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { fileURLToPath } from "node:url";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
 
-const tsx = pathToFileURL(createRequire(import.meta.url).resolve("tsx")).href;
 const resolve = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 it("loses nothing and applies nothing twice across kill -9", { timeout: 120_000 }, async () => {
   const root = mkdtempSync(join(tmpdir(), "octopii-lmdb-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  // The child process runs the packages from their sources.
-  const tsconfig = resolve("../../../../tsconfig.sources.json");
-  const env = { ...process.env, TSX_TSCONFIG_PATH: tsconfig };
   let acknowledged = 0;
   for (let round = 0; round < 4; round++) {
     const args = [resolve("counting-node.ts"), join(root, "data"), String(await reservePort())];
-    const child = spawn(process.execPath, ["--import", tsx, ...args], {
-      env,
+    const child = spawn(process.execPath, ["--conditions=octopii-source", ...args], {
       cwd: root,
       stdio: ["ignore", "pipe", "inherit"],
     });

@@ -209,10 +209,8 @@ class Locker {
   /** @param wrapper - a command that runs the process, such as `unshare`. */
   constructor(wrapper: readonly string[] = [], path = directory, ...platform: string[]) {
     const script = fileURLToPath(new URL("./support/child/locker.ts", import.meta.url));
-    const config = fileURLToPath(new URL("../../../../tsconfig.sources.json", import.meta.url));
-    const env = { ...process.env, TSX_TSCONFIG_PATH: config };
-    const [command, ...args] = [...wrapper, process.execPath, "--import", "tsx", script, path];
-    this.#child = spawn(command ?? process.execPath, [...args, ...platform], { env });
+    const [command, ...args] = [...wrapper, process.execPath, script, path];
+    this.#child = spawn(command ?? process.execPath, [...args, ...platform]);
     onTestFinished(() => void this.#child.kill("SIGKILL"));
     this.#lines = readLines(this.#child);
   }
@@ -303,20 +301,8 @@ test("takes over from a process killed before or after confirm()", {
 test("holds a worker thread's lock until the thread exits", {
   timeout: 30_000,
 }, async () => {
-  const locker = new URL("./support/child/locker.ts", import.meta.url).href;
-  const env = {
-    ...process.env,
-    TSX_TSCONFIG_PATH: fileURLToPath(new URL("../../../../tsconfig.sources.json", import.meta.url)),
-  };
-  // A worker does not inherit the TypeScript loader from `--import`.
-  const program = `import("tsx/esm/api").then(({ register }) => { register(); return import(${JSON.stringify(locker)}); })`;
-  const worker = new Worker(program, {
-    eval: true,
-    argv: [directory],
-    stdin: true,
-    stdout: true,
-    env,
-  });
+  const locker = new URL("./support/child/locker.ts", import.meta.url);
+  const worker = new Worker(locker, { argv: [directory], stdin: true, stdout: true });
   const lines = readLines(worker);
   const send = async (line: string): Promise<unknown> => {
     worker.stdin?.write(`${line}\n`);

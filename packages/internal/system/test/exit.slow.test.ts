@@ -9,7 +9,7 @@ const options = { timeout: 60_000 };
 function runExiter(scenario: string): string {
   const directory = mkdtempSync(`${tmpdir()}/octopii-system-`);
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const args = ["--import", "tsx", `${import.meta.dirname}/support/child/exiter.ts`];
+  const args = [`${import.meta.dirname}/support/child/exiter.ts`];
   const { status, stderr } = spawnSync(process.execPath, [...args, directory, scenario], options);
   expect(status, String(stderr)).toBe(scenario === "an uncaught error" ? 1 : 0);
   return directory;

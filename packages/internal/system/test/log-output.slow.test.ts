@@ -8,7 +8,7 @@ const prelude = `
   import { setImmediate as nextTurn } from "node:timers/promises";
   import { Worker } from "node:worker_threads";
   import { createDefaultLogger, createStdoutLogger, printToStderr }
-    from "${new URL("../dist/index.js", import.meta.url)}";
+    from "${new URL("../src/index.ts", import.meta.url)}";
   new Worker("setInterval(() => {}, 1000)", { eval: true }).unref();
   await process.stdin.toArray();`;
 

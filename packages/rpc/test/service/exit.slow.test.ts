@@ -13,8 +13,6 @@ const service = defineService("slow", {
   watch: serverStream<string, string>(),
 });
 const script = fileURLToPath(new URL("./exit-script.ts", import.meta.url));
-const tsconfig = fileURLToPath(new URL("../../../../tsconfig.sources.json", import.meta.url));
-const env = { ...process.env, TSX_TSCONFIG_PATH: tsconfig };
 const transports = ["tcp", "quic"] as const;
 
 it.each(transports)(
@@ -36,8 +34,8 @@ it.each(transports)(
       transport,
     });
     onTestFinished(() => server.close({ timeoutMs: 0 }));
-    const args = ["--import", "tsx", script, server.address, transport, certificates];
-    const { stdout } = await promisify(execFile)(process.execPath, args, { env, timeout: 100_000 });
+    const args = ["--conditions=octopii-source", script, server.address, transport, certificates];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 100_000 });
     expect(stdout.trim().split("\n")).toEqual([
       "call",
       "whole 1",

@@ -56,8 +56,6 @@ async function start(
     "exec",
     namespace,
     process.execPath,
-    "--import",
-    "tsx",
     script,
     role,
     "10.213.0.1:7400",

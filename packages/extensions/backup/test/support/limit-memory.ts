@@ -18,7 +18,7 @@ export function limitMemory(child: ChildProcess, maxBytes: number): void {
     mkdirSync(directory);
     onTestFinished(async () => {
       await kill(child);
-      // The compiler that tsx has started is in the cgroup too, and exits a little later.
+      // The kernel may count the process as a member for a moment after its exit.
       await vi.waitFor(() => rmdirSync(directory), { timeout: 20_000 });
     });
     const limit = join(directory, version1 === undefined ? "memory.max" : "memory.limit_in_bytes");

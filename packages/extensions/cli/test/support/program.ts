@@ -9,7 +9,6 @@ import { locatePackage } from "../../../../../tools/shared/workspace.ts";
 const parts = [
   "cli",
   "core",
-  "dashboard",
   "http",
   "store",
   "coordination",

@@ -11,17 +11,15 @@ import { describe, expect, it, onTestFinished } from "vitest";
 
 /** Makes a worker's clock run so fast that its wait ends after a second. */
 const hurried = { SPEED: "30" };
-const sources = fileURLToPath(new URL("../../../../../tsconfig.sources.json", import.meta.url));
 
 async function prepare() {
   const directory = mkdtempSync(join(tmpdir(), "octopii-reload-"));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
   const port = await reservePort();
   const exec = fileURLToPath(new URL("./reload-worker.ts", import.meta.url));
-  cluster.setupPrimary({ exec, execArgv: ["--import", "tsx"], args: [] });
+  cluster.setupPrimary({ exec, execArgv: ["--conditions=octopii-source"], args: [] });
   const fork = (KIND: string, added = {}) => {
     const worker = cluster.fork({
-      TSX_TSCONFIG_PATH: sources,
       KIND,
       DIRECTORY: directory,
       ADDRESS: `127.0.0.1:${port}`,

@@ -36,7 +36,7 @@ describe("determinism", () => {
   test("repeats a run in processes with other hash seeds, heaps and time zones", async () => {
     const child = fileURLToPath(new URL("./scenario-child.ts", import.meta.url));
     const inChild = async (flags: readonly string[], zone: string): Promise<ScenarioResult> => {
-      const { stdout } = await run(process.execPath, [...flags, "--import", "tsx", child, "4"], {
+      const { stdout } = await run(process.execPath, [...flags, child, "4"], {
         env: { ...process.env, TZ: zone },
       });
       return JSON.parse(stdout) as ScenarioResult;
