@@ -20,10 +20,19 @@ export interface KeyLimits {
 const bucketMs = 10_000;
 const snapshotPartBytes = 64 * 1024;
 
+/** The keys of one period. The hash of a key that was used again is also in its earlier bucket. */
+interface Bucket {
+  readonly hashes: string[];
+  bytes: number;
+}
+
 /**
  * The idempotency keys of a typed machine, as a function of its log. The leader decides whether a
  * key is new, when it expires and whether it fits, and logs that with the command's changes.
  * Replicas only store what it has logged, so their clocks and limits need not agree.
+ *
+ * Deleting a million records takes over a second. An entry therefore only marks their buckets as
+ * expired, which hides the records at once, and each replica deletes them later at its own pace.
  */
 export class KeyTable implements IdempotencyKeys {
   bytes = 0;
@@ -33,8 +42,10 @@ export class KeyTable implements IdempotencyKeys {
   getTime: IdempotencyKeys["getTime"] = () => systemClock.wallTime();
   getMaxLagMs: IdempotencyKeys["getMaxLagMs"] = () => 0;
   readonly #records = new Map<string, string>();
-  /** The hashes of the keys, by the end of their period. A key that was used again is in two. */
-  readonly #buckets = new Map<number, string[]>();
+  /** By the end of their period. */
+  readonly #buckets = new Map<number, Bucket>();
+  /** The hashes that expired buckets still have to delete, by the end of their period. */
+  readonly #expired = new Map<number, string[]>();
 
   constructor(limits: KeyLimits = {}) {
     this.maxBytes = limits.maxBytes ?? 256 * 2 ** 20;
@@ -42,43 +53,64 @@ export class KeyTable implements IdempotencyKeys {
   }
 
   get(hash: string): string | undefined {
-    return this.#records.get(hash);
+    const record = this.#records.get(hash);
+    return record === undefined || this.#expired.has(getBucketEnd(record)) ? undefined : record;
   }
 
   set({ hash, record }: KeyedRecord): void {
-    const replaced = this.#records.get(hash);
-    this.bytes += getRecordCost(record) - (replaced === undefined ? 0 : getRecordCost(replaced));
-    this.#records.set(hash, record);
     const end = getBucketEnd(record);
-    const bucket = this.#buckets.get(end);
-    if (bucket === undefined) this.#buckets.set(end, [hash]);
-    else bucket.push(hash);
+    // A new key must not look expired, although an operator has set the cluster's time back.
+    // Otherwise, two deletions for each key keep the memory bounded at any rate of commands.
+    this.deleteExpired(this.#expired.has(end) ? Number.POSITIVE_INFINITY : 2);
+    const replaced = this.get(hash);
+    if (replaced !== undefined) this.#addBytes(replaced, -getRecordCost(replaced));
+    // The order of a snapshot must not depend on whether this replica has deleted the record yet.
+    else if (this.#expired.size > 0) this.#records.delete(hash);
+    this.#records.set(hash, record);
+    this.#buckets.getOrInsertComputed(end, () => ({ hashes: [], bytes: 0 })).hashes.push(hash);
+    this.#addBytes(record, getRecordCost(record));
     this.nextExpiry = Math.min(this.nextExpiry, end);
+  }
+
+  #addBytes(record: string, bytes: number): void {
+    (this.#buckets.get(getBucketEnd(record)) as Bucket).bytes += bytes;
+    this.bytes += bytes;
   }
 
   expire(time: number): void {
     this.nextExpiry = Number.POSITIVE_INFINITY;
-    for (const [end, hashes] of this.#buckets) {
+    for (const [end, { hashes, bytes }] of this.#buckets) {
       if (end > time) {
         this.nextExpiry = Math.min(this.nextExpiry, end);
         continue;
       }
       this.#buckets.delete(end);
-      for (const hash of hashes) {
-        const record = this.#records.get(hash);
-        if (record === undefined || getBucketEnd(record) !== end) continue;
-        this.#records.delete(hash);
-        this.bytes -= getRecordCost(record);
-      }
+      this.#expired.set(end, hashes);
+      this.bytes -= bytes;
     }
   }
 
+  deleteExpired(maxKeys: number): boolean {
+    let left = maxKeys;
+    for (const [end, hashes] of this.#expired) {
+      for (; left > 0 && hashes.length > 0; left--) {
+        const hash = hashes.pop() as string;
+        const record = this.#records.get(hash);
+        if (record !== undefined && getBucketEnd(record) === end) this.#records.delete(hash);
+      }
+      if (hashes.length > 0) return true;
+      this.#expired.delete(end);
+    }
+    return false;
+  }
+
   dropResults(): void {
+    this.deleteExpired(Number.POSITIVE_INFINITY);
     // This blocks every node at once, and the purge of each node repeats it, so avoid lookups.
     this.#records.forEach((record, hash) => {
       const dropped = dropOutcome(record);
       if (dropped.length === record.length) return;
-      this.bytes -= record.length - dropped.length;
+      this.#addBytes(record, dropped.length - record.length);
       this.#records.set(hash, dropped);
     });
   }
@@ -88,13 +120,15 @@ export class KeyTable implements IdempotencyKeys {
    * `length u32`, then `length u32, hash, record` for each of its keys. An empty part ends them.
    */
   capture(): Iterable<Uint8Array> | null {
-    if (this.#records.size === 0) return null;
-    return encodeParts([...this.#records.keys()], [...this.#records.values()]);
+    if (this.bytes === 0) return null;
+    const expired = new Set(this.#expired.keys());
+    return encodeParts([...this.#records.keys()], [...this.#records.values()], expired);
   }
 
   clear(): void {
     this.#records.clear();
     this.#buckets.clear();
+    this.#expired.clear();
     this.bytes = 0;
     this.nextExpiry = Number.POSITIVE_INFINITY;
   }
@@ -106,18 +140,24 @@ const getBucketEnd = (record: string): number =>
 function* encodeParts(
   hashes: readonly string[],
   records: readonly string[],
+  expired: ReadonlySet<number>,
 ): Generator<Uint8Array> {
   const getSize = (at: number): number => 4 + keyHashBytes + (records[at] as string).length;
-  for (let first = 0; first < records.length;) {
-    let end = first;
+  for (let next = 0; next < records.length;) {
+    const selected: number[] = [];
     let length = 0;
-    while (end < records.length && length < snapshotPartBytes) length += getSize(end++);
+    for (; next < records.length && length < snapshotPartBytes; next++) {
+      if (expired.has(getBucketEnd(records[next] as string))) continue;
+      selected.push(next);
+      length += getSize(next);
+    }
+    if (length === 0) break;
     const part = Buffer.alloc(4 + length);
     let offset = part.writeUInt32LE(length, 0);
-    for (; first < end; first++) {
-      offset = part.writeUInt32LE(getSize(first) - 4, offset);
-      offset += part.write(hashes[first] as string, offset, "latin1");
-      offset += part.write(records[first] as string, offset, "latin1");
+    for (const at of selected) {
+      offset = part.writeUInt32LE(getSize(at) - 4, offset);
+      offset += part.write(hashes[at] as string, offset, "latin1");
+      offset += part.write(records[at] as string, offset, "latin1");
     }
     yield part;
   }

@@ -1,3 +1,4 @@
+import type { Scheduler } from "@octopii/interfaces";
 import { encodeExpireKeys, orderVersion } from "../../protocol/envelope.ts";
 import type { RaftGroup } from "../../replication/raft-group.ts";
 import { CoreError } from "../../types/errors.ts";
@@ -7,6 +8,8 @@ import { type Feature, roundMs } from "../../types/feature.ts";
 /** The shares of the limit at which the alarm is raised and cleared. */
 const raisedShare = 0.8;
 const clearedShare = 0.7;
+/** Deleting this many expired keys takes about 4 ms. */
+const keysPerTurn = 5_000;
 
 /**
  * Gives a typed machine's idempotency keys the cluster's time, logs their expiry on the leader, and
@@ -17,6 +20,7 @@ export function maintainKeys(
   group: RaftGroup,
   keys: IdempotencyKeys,
   timekeeper: { now(): number | null; readonly maxLagMs: number },
+  scheduler: Pick<Scheduler, "nextTurn">,
 ): Feature {
   keys.getMaxLagMs = () => timekeeper.maxLagMs;
   keys.getTime = () => {
@@ -31,8 +35,14 @@ export function maintainKeys(
     if (time >= keys.nextExpiry)
       await group.propose(encodeExpireKeys(time), { timeoutMs: roundMs });
   };
+  let isDeleting = false;
+  const deleteExpired = (): void => {
+    isDeleting = group.raft.stoppedBy === null && keys.deleteExpired(keysPerTurn);
+    if (isDeleting) scheduler.nextTurn(deleteExpired);
+  };
   return {
     runRound() {
+      if (!isDeleting) deleteExpired();
       if (keys.bytes < clearedShare * keys.maxBytes) group.alarms.clear("keysNearLimit");
       else if (keys.bytes >= raisedShare * keys.maxBytes) {
         const message = `The idempotency keys take over ${raisedShare * 100}% of their limit of ${keys.maxBytes} bytes. At the limit, commands with a new key fail. Raise idempotency.maxBytes in the definition, or return smaller results.`;
