@@ -262,12 +262,12 @@ it("accepts a copy of a part, and a part of the newly declared kind", async () =
   await expect(migrate({ ids: [1], n: 1 }, {}, (old) => old.ids)).rejects.toThrow("is an array");
 });
 
-it("refuses a migration that stores an object twice, and accepts a copy", async () => {
-  const share: Migration = ({ a }) => ({ a, b: a });
-  await expect(async () => migrate({ a: {} }, { a: {}, b: {} }, share)).rejects.toThrow(
-    "state.b is the same object as state.a",
+it("copies an object that a migration stores twice, unless it may be a reference", async () => {
+  const index: Migration = ({ a }) => ({ a: { first: a }, b: a });
+  await expect(async () => migrate({ a: {} }, { a: {}, b: {} }, index)).rejects.toThrow(
+    "state.b is the same object as state.a.first",
   );
-  const split: Migration = ({ a }) => ({ a, b: cloneState(a) });
+  const split: Migration = ({ a }) => ({ a, b: a });
   const change: Migration = ({ b }) => void Object.assign(b as never, { n: 2 });
   expect(await migrate({ a: { n: 1 } }, { a: {}, b: {} }, split, change)).toEqual({
     a: { n: 1 },

@@ -75,22 +75,15 @@ const acceptedCommands: Record<string, Handler> = {
     cache.set(0, entry);
     return ++entry.hits;
   },
+  "put a product into a cart": ({ cart, products }) =>
+    cart.lines.push({ ...products.get(1), count: 1 }),
+  "keep a history of shallow copies": ({ editor }) => editor.past.push({ ...editor.present }),
   "replace a Set": (state) => (state.online = new Set([1, 2])),
 };
 
 /** Each has the handler that is refused, a part of the message, and the handler that follows it. */
 const refusedCommands: Record<string, [Handler, string, Handler]> = {
-  "put a product into a cart": [
-    ({ cart, products }) => cart.lines.push({ ...products.get(1), count: 1 }),
-    "as state.products.1.tags, but the state cannot keep them in step. Store a copy from cloneState()",
-    ({ cart, products }) => cart.lines.push({ ...cloneState(products.get(1)), count: 1 }),
-  ],
-  "keep a history of shallow copies": [
-    ({ editor }) => editor.past.push({ ...editor.present }),
-    "cloneState()",
-    ({ editor }) => editor.past.push(cloneState(editor.present)),
-  ],
-  "send one message to two inboxes": [
+  "send one message to two declared inboxes": [
     ({ inboxes }) => send(inboxes, (message) => message),
     "cloneState()",
     ({ inboxes }) => send(inboxes, cloneState),

@@ -8,6 +8,19 @@ type Method = (draft: ListDraft, call: unknown[], view: unknown[]) => unknown;
 /** The callback of a method such as `filter`, with its `this` and its third argument bound. */
 type Callback = (item: unknown, index: number) => unknown;
 
+/** Some of these write nothing to a short array, so a view cannot rely on its traps to refuse them. */
+export const mutatingMethods: ReadonlySet<string | symbol> = new Set([
+  "copyWithin",
+  "fill",
+  "pop",
+  "push",
+  "reverse",
+  "shift",
+  "sort",
+  "splice",
+  "unshift",
+]);
+
 const orUndefined = (item: unknown): unknown => (item === absent ? undefined : item);
 const toInteger = (value: unknown): number => Math.trunc(value as number) || 0;
 const clamp = (value: number, max: number): number => Math.min(Math.max(value, 0), max);

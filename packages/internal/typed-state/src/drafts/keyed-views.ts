@@ -93,6 +93,13 @@ const setMembers = {
   },
 };
 
+// These count as writes even if the key exists, so that they fail in a query with any data.
+for (const [name, { value: upsert }] of Object.entries(upsertMethods))
+  Reflect.set(mapMembers, name, function (this: object, key: unknown, value: unknown): unknown {
+    getDraft(this).owner.beginWrite();
+    return Reflect.apply(upsert, this, [key, value]);
+  });
+
 const readsCommonItems = new Set(["intersection", "isDisjointFrom", "isSupersetOf"]);
 // `union` and the other set operations read the native items, so they run on a copy.
 for (const name of Object.getOwnPropertyNames(Set.prototype)) {
@@ -119,7 +126,7 @@ function listProperties(members: object): [string | symbol, PropertyDescriptor][
     }),
   );
 }
-const mapProperties = listProperties(Object.defineProperties(mapMembers, upsertMethods));
+const mapProperties = listProperties(mapMembers);
 const setProperties = listProperties(setMembers);
 
 /** The view cannot refuse every write, so its owner must call {@link findLostWrite} later. */

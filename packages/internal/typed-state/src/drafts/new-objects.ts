@@ -18,20 +18,25 @@ class StoredMark extends Adopter {
 }
 
 /** `Object.freeze` has no effect on the items of a Map or a Set. */
-const isMutable = (value: object, kind: Kind): boolean =>
-  kind === kinds.map || kind === kinds.set || !Object.isFrozen(value) || StoredMark.isOn(value);
+export function isFrozenByApplication(value: object): boolean {
+  const kind = getKind(value);
+  if (kind === kinds.map || kind === kinds.set) return false;
+  return Object.isFrozen(value) && !StoredMark.isOn(value);
+}
 
 /** The collections that a handler has created and stored. */
 export class NewObjects {
   #places: Map<object, Place> | null = null;
 
-  /** Returns the place that a mutable collection already has, if any. */
-  add(value: object, kind: Kind, place: Place): Place | undefined {
-    if (!isMutable(value, kind)) return undefined;
+  /** Returns the first place of a collection, or null if this is its first. */
+  add(value: object, place: Place): Place | null {
     this.#places ??= new Map();
-    const other = this.#places.get(value);
-    this.#places.set(value, place);
-    return other;
+    const first = this.#places.getOrInsert(value, place);
+    return first === place ? null : first;
+  }
+
+  has(value: object): boolean {
+    return this.#places?.has(value) === true;
   }
 
   /** Makes a later write throw, because it would not reach the state. */

@@ -55,9 +55,15 @@ class DateLoan extends Loan<Date> {
   }
 }
 
+/** These leave some contents as they are, such as a single byte, which `isIntact` cannot notice. */
+const mutatingByteMethods = ["copyWithin", "fill", "reverse", "set", "sort"];
+const refusal = { value: Object.freeze((): never => refuseChange()) };
+
 class BytesLoan extends Loan<StoredBytes> {
   protected create(): object {
-    return this.stored.copy();
+    const bytes = this.stored.copy();
+    for (const name of mutatingByteMethods) Object.defineProperty(bytes, name, refusal);
+    return bytes;
   }
 
   protected isIntact(bytes: Uint8Array): boolean {

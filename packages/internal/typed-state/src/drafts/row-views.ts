@@ -2,6 +2,7 @@
 // strict mode ignores a failed write, and only a proxy can throw there. The target of each proxy is
 // the stored value itself, so only writes and the reads of children need a trap.
 import { refuseChange, refuseFreezing } from "../state/refuse-change.ts";
+import { mutatingMethods } from "./array-methods.ts";
 import { KeptView } from "./kept-view.ts";
 import { openLoan } from "./loan.ts";
 
@@ -47,6 +48,7 @@ addArrayMethod("reduce", (call, view) => {
     call[0] = (total: unknown, item: unknown, index: number) => combine(total, item, index, view);
   return call;
 });
+for (const name of mutatingMethods) addArrayMethod(name, refuseChange);
 
 const commonTraps: ProxyHandler<object> = {
   has(stored, key) {
