@@ -34,8 +34,9 @@ function copy(value: unknown, depth: number, left: { bytes: number }): unknown {
     // Spreading is several times as fast as adding each property, but it also copies symbols.
     const record: Record<string, unknown> = { ...value };
     if (Object.getOwnPropertySymbols(record).length > 0) throw notPlain;
-    for (const key of Object.keys(record)) {
-      if (key === "__proto__") throw notPlain;
+    // V8 reads properties fastest in this kind of loop.
+    for (const key in record) {
+      if (key === "__proto__" || !Object.hasOwn(record, key)) throw notPlain;
       left.bytes -= headBytes + 3 * key.length;
       const child = copy(record[key], depth + 1, left);
       if (typeof child === "object" || child === 0) record[key] = child;

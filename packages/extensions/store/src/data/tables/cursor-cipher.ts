@@ -1,6 +1,6 @@
 import { createCipheriv, createHmac, timingSafeEqual } from "node:crypto";
 import { encodeKey } from "../encoding/keys.ts";
-import { readValue } from "../encoding/values.ts";
+import { decodeValue } from "../encoding/values.ts";
 import type { RowAccess } from "./row-access.ts";
 
 /** The row with the store's {@link CursorSecret}. */
@@ -19,6 +19,19 @@ const lengthBytes = 2;
 /** A position is padded to a multiple of this, so that a cursor does not show its exact length. */
 const blockBytes = 64;
 
+/** The last secret that each reader had. Decoding it takes half as long as the encryption. */
+const secrets = new WeakMap<object, { readonly row: Buffer; readonly secret: CursorSecret }>();
+
+function readSecret(reader: RowAccess["reader"]): CursorSecret | undefined {
+  const row = reader.get(cursorSecretKey, true);
+  if (row === undefined) return undefined;
+  const known = secrets.get(reader);
+  if (known?.row.equals(row)) return known.secret;
+  const secret = decodeValue(row) as CursorSecret;
+  secrets.set(reader, { row: Buffer.from(row), secret });
+  return secret;
+}
+
 const createTag = ({ macKey }: CursorSecret, plain: Uint8Array): Buffer =>
   createHmac("sha256", macKey).update(plain).digest().subarray(0, tagBytes);
 
@@ -33,7 +46,7 @@ const applyCipher = ({ cipherKey }: CursorSecret, tag: Uint8Array, bytes: Uint8A
  * and the check of a migration's progress rely on.
  */
 export function encryptCursor({ reader }: RowAccess, position: string): string {
-  const secret = readValue<CursorSecret>(reader, cursorSecretKey);
+  const secret = readSecret(reader);
   if (secret === undefined) return Buffer.from(position, "latin1").toString("base64url");
   const plain = Buffer.alloc(blockBytes * Math.ceil((lengthBytes + position.length) / blockBytes));
   plain.writeUInt16BE(position.length);
@@ -47,7 +60,7 @@ export function encryptCursor({ reader }: RowAccess, position: string): string {
  * it. A caller that could forge cursors would find a hidden key by bisection.
  */
 export function decryptCursor({ reader, now }: RowAccess, cursor: string): string {
-  const secret = readValue<CursorSecret>(reader, cursorSecretKey);
+  const secret = readSecret(reader);
   const bytes = Buffer.from(cursor, "base64url");
   if (secret !== undefined && bytes.length % blockBytes === tagBytes) {
     const tag = bytes.subarray(0, tagBytes);
