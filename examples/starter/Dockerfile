@@ -9,9 +9,7 @@ RUN if [ -f pnpm-lock.yaml ]; then npx -y pnpm@12 install --prod --frozen-lockfi
 FROM node:26-bookworm-slim
 # A new volume gets the owner of the directory on which it is mounted.
 RUN install -d -o 1000 -g 1000 /var/lib/octopii /mnt/backups
-# tsx would keep its cache in /tmp, which is read-only.
-ENV NODE_ENV=production HTTP_HOST=0.0.0.0 PORT=3000 TSX_DISABLE_CACHE=1 \
-  TSX_TSCONFIG_PATH=/app/tsconfig.json PATH=/app/node_modules/.bin:$PATH
+ENV NODE_ENV=production HTTP_HOST=0.0.0.0 PORT=3000 PATH=/app/node_modules/.bin:$PATH
 WORKDIR /app
 COPY --from=build /app/node_modules node_modules
 COPY --chown=1000:1000 . .
@@ -23,4 +21,4 @@ RUN echo "SOURCE_DATE_EPOCH=$((SOURCE_DATE_EPOCH ? SOURCE_DATE_EPOCH : $(date +%
 WORKDIR /var/lib/octopii
 USER 1000:1000
 EXPOSE 3000/tcp 7001/tcp 7001/udp
-CMD ["env", "-C", "/app", "node", "--env-file=release.env", "--import", "tsx", "src/server.ts"]
+CMD ["env", "-C", "/app", "node", "--env-file=release.env", "src/server.ts"]

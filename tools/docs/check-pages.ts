@@ -17,11 +17,12 @@ export interface Report {
 
 /**
  * Checks the code blocks of Markdown texts, keyed by path. The packages must be built. `timeoutMs`
- * limits each `run` block.
+ * limits each `run` block, and `flags` are the options of Node.js for it.
  */
 export async function checkPages(
   texts: Readonly<Record<string, string>>,
   timeoutMs: number,
+  flags: readonly string[] = [],
 ): Promise<Report> {
   const pages = Object.entries(texts).map(([page, text]) => parseCodeBlocks(page, text));
   const root = mkdtempSync(join(tmpdir(), "octopii-docs-"));
@@ -36,7 +37,7 @@ export async function checkPages(
       for (let example = queue.shift(); example !== undefined; example = queue.shift()) {
         if (example.block.source.includes("@octopii/transport-quic") && !(await checkQuic()))
           continue;
-        const message = await runExample(example, timeoutMs);
+        const message = await runExample(example, timeoutMs, flags);
         const { block } = example;
         if (message !== null) problems.push({ block, line: block.line, message });
       }
@@ -46,7 +47,7 @@ export async function checkPages(
     return {
       checked: pages
         .flat()
-        .filter(({ flags }) => !flags.includes("installed"))
+        .filter((block) => !block.flags.includes("installed"))
         .filter(({ language }) => language === "ts" || language in syntaxCheckers),
       problems: problems.sort(
         (a, b) => a.block.page.localeCompare(b.block.page) || a.line - b.line,

@@ -1,6 +1,5 @@
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import ts from "typescript";
 import { writeFiles } from "../shared/files.ts";
 import { repositoryRoot } from "../shared/root.ts";
 import type { CodeBlock } from "./code-blocks.ts";
@@ -11,8 +10,6 @@ export interface Example {
   readonly directory: string;
   /** The block's file, relative to `directory`. */
   readonly file: string;
-  /** The text of every file in `directory`, by relative path. */
-  readonly files: ReadonlyMap<string, string>;
   readonly expectedOutput: string | undefined;
 }
 
@@ -37,25 +34,11 @@ export function writeExamples(
       if (block.language !== "ts" || block.flags.includes("installed")) continue;
       const directory = join(root, String(examples.length));
       const file = block.name ?? "unnamed-block.ts";
-      const files = new Map(named).set(file, block.source);
-      writeFiles(directory, files);
+      writeFiles(directory, new Map(named).set(file, block.source));
       const next = blocks[index + 1];
       const expectedOutput = next?.flags.includes("output") ? next.code : undefined;
-      examples.push({ block, directory, file, files, expectedOutput });
+      examples.push({ block, directory, file, expectedOutput });
     }
   }
   return examples;
-}
-
-/** Compiles an example's files next to their sources, and returns the compiled block's path. */
-export function compileExample({ directory, file, files }: Example): string {
-  const toOutputPath = (name: string) => join(directory, name.replace(/ts$/, "js"));
-  const compilerOptions = {
-    module: ts.ModuleKind.ESNext,
-    target: ts.ScriptTarget.ES2025,
-    rewriteRelativeImportExtensions: true,
-  };
-  for (const [name, source] of files)
-    writeFileSync(toOutputPath(name), ts.transpileModule(source, { compilerOptions }).outputText);
-  return toOutputPath(file);
 }

@@ -40,7 +40,9 @@ function readPage(path: string): string {
 
 const paths = positionals.length > 0 ? positionals : listPages();
 const texts = Object.fromEntries(paths.map((path) => [path, readPage(path)]));
-const { checked, problems } = await checkPages(texts, 120_000);
+// The pages of an earlier release may expect tsx, which resolves "./a.js" to a.ts.
+const flags = commit === undefined ? [] : ["--import", import.meta.resolve("tsx")];
+const { checked, problems } = await checkPages(texts, 120_000, flags);
 for (const { block, line, message } of problems)
   console.error(`${block.page}:${line}: ${message.trimEnd().replaceAll("\n", "\n    ")}`);
 const failed = new Set(problems.map(({ block }) => block));

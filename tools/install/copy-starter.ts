@@ -16,13 +16,13 @@ export const templates = {
   starter: {
     files: ["src"],
     starterFiles: serviceFiles,
-    installScripts: ["esbuild"],
+    installScripts: [],
     descriptions: { dev: "runs three nodes", test: "simulates them under faults" },
   },
   core: {
     files: ["src"],
     starterFiles: serviceFiles,
-    installScripts: ["esbuild"],
+    installScripts: [],
     descriptions: { dev: "runs three nodes", test: "simulates them under faults" },
   },
   nextjs: {

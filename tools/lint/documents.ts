@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { parse } from "yaml";
+import { parseCodeBlocks } from "../docs/code-blocks.ts";
 import { listEntries, listPublicPackages } from "../shared/workspace.ts";
 import { listProseLines, maxLineColumns } from "./markdown.ts";
 
@@ -98,6 +99,13 @@ export function inspectWidth(path: string, text: string): string[] {
   return listProseLines(text)
     .filter(({ content }) => [...content].length > maxLineColumns && canWrap(content))
     .map(({ line }) => `${path}:${line}: wrap the text at ${maxLineColumns} columns`);
+}
+
+/** Reports imports of `.js` files in TypeScript blocks. They compile, but plain `node` fails. */
+export function inspectImports(path: string, text: string): string[] {
+  return parseCodeBlocks(path, text)
+    .filter(({ language, source }) => language === "ts" && /from "\.[^"]+\.js"/.test(source))
+    .map(({ line }) => `${path}:${line}: import the .ts file, so that the block runs with node`);
 }
 
 /** Matches an address under the name "octopii" at a code host, an image registry or a domain. */

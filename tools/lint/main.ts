@@ -1,7 +1,13 @@
 import { isDocument, isTypeScript, listFiles, readText } from "../shared/files.ts";
 import { repositoryRoot as root } from "../shared/root.ts";
 import { listPackages } from "../shared/workspace.ts";
-import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "./documents.ts";
+import {
+  inspectAddresses,
+  inspectDependencies,
+  inspectImports,
+  inspectLinks,
+  inspectWidth,
+} from "./documents.ts";
 import { inspectErrorMessages } from "./error-messages.ts";
 import { inspectPackages } from "./packages.ts";
 
@@ -22,6 +28,7 @@ const problems = [
   ]),
   ...listFiles(root, ".", isDocument).flatMap((path) => [
     ...inspectLinks(root, path, readText(path)),
+    ...inspectImports(path, readText(path)),
     ...inspectWidth(path, readText(path)),
   ]),
   ...inspectPackages(root),

@@ -1,6 +1,6 @@
 import { createRuntime, defineWorkerTask, isRuntimeError } from "@octopii/runtime";
 
-const primes = new URL("./primes.js", import.meta.url);
+const primes = new URL("./primes.ts", import.meta.url);
 const countPrimes = defineWorkerTask<typeof import("./primes.ts").countPrimes>(
   primes,
   "countPrimes",

@@ -1,8 +1,7 @@
 import { execFile } from "node:child_process";
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 
@@ -35,8 +34,13 @@ it.for(["--import=tsx", "node_modules/tsx/dist/cli.mjs"])(
   async (loader) => {
     const cwd = mkdtempSync(join(tmpdir(), "octopii-workers-"));
     onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
-    const modules = fileURLToPath(new URL("../node_modules", import.meta.url));
-    symlinkSync(modules, join(cwd, "node_modules"), "junction");
+    mkdirSync(join(cwd, "node_modules"));
+    const links = {
+      "@octopii": "../node_modules/@octopii",
+      tsx: "../../../tools/node_modules/tsx",
+    };
+    for (const [name, path] of Object.entries(links))
+      symlinkSync(join(import.meta.dirname, path), join(cwd, "node_modules", name), "junction");
     for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
     const expected = {
       "a.js": "ts",

@@ -17,13 +17,13 @@ export interface WorkerTask<Input, Output> {
  * function must be exported from a module. It takes one argument and returns a value or a promise.
  * Both are copied by structured clone, so a `Buffer` arrives as a `Uint8Array`. The result's type
  * reflects that, and `run()` does not compile if the function requires a `Buffer`.
- * @param module - A `file:` URL, such as `new URL("./hash.js", import.meta.url)`, or an absolute
+ * @param module - A `file:` URL, such as `new URL("./hash.ts", import.meta.url)`, or an absolute
  *   path. If the file does not exist, the thread loads its TypeScript source, such as `hash.ts`.
  * @param name - The name of the export. Default: `default`.
  * @throws {TypeError} if `module` or `name` is invalid.
  * @example
- * const url = new URL("./hash.js", import.meta.url);
- * const hash = defineWorkerTask<typeof import("./hash.js").hash>(url, "hash");
+ * const url = new URL("./hash.ts", import.meta.url);
+ * const hash = defineWorkerTask<typeof import("./hash.ts").hash>(url, "hash");
  */
 export function defineWorkerTask<Work extends (input: never) => unknown>(
   module: URL | string,

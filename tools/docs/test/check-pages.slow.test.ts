@@ -34,7 +34,7 @@ const defects: [name: string, text: string, line: number, message: RegExp][] = [
 const valid = [
   block("ts", "// src/value.ts", "export const value = 1;"),
   block("ts", "// src/value.ts", 'export const value = "replaced";'),
-  prelude('import { value } from "./src/value.js";'),
+  prelude('import { value } from "./src/value.ts";'),
   block("ts run", 'console.error("ignored");', "console.log(value.length, value);"),
   block("text output", "8 replaced"),
 ].join("");

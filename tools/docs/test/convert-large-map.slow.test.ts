@@ -27,7 +27,7 @@ const blocks = parseCodeBlocks(page);
 const nodeSource = `
 import { createNode } from "@octopii/core";
 const { version, ...options } = JSON.parse(process.argv[2]);
-const { bank } = await import(\`./bank-v\${version}.js\`);
+const { bank } = await import(\`./bank-v\${version}.ts\`);
 const node = createNode(options, { stateMachine: bank.create() });
 await node.start();
 process.on("message", () => node.close().then(() => process.exit()));

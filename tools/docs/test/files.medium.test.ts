@@ -2,13 +2,12 @@ import { join } from "node:path";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../../packages/core/src/index.ts";
-import { compileExample } from "../example.ts";
 import { loadExample } from "./load-example.ts";
 
 it("runs the page's routes on a node", async () => {
   const example = loadExample("docs/build/files.md", "// routes.ts");
-  const { createRoutes } = await import(compileExample(example));
-  const { catalog } = await import(join(example.directory, "catalog.js"));
+  const { createRoutes } = await import(join(example.directory, example.file));
+  const { catalog } = await import(join(example.directory, "catalog.ts"));
   const members = [{ id: 1, address: `127.0.0.1:${await reservePort()}` }];
   const certificates = join(example.directory, "certificates");
   const directory = join(example.directory, "data");

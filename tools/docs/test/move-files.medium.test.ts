@@ -5,12 +5,11 @@ import { pathToFileURL } from "node:url";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it } from "vitest";
 import { createNode, keyValueStore } from "../../../packages/core/src/index.ts";
-import { compileExample } from "../example.ts";
 import { loadExample } from "./load-example.ts";
 
 it("merges the nodes' folders `files` with the changelog's loop", async () => {
-  const example = compileExample(loadExample("CHANGELOG.md", "importFolder"));
-  const { importFolder } = await import(pathToFileURL(example).href);
+  const { directory, file } = loadExample("CHANGELOG.md", "importFolder");
+  const { importFolder } = await import(pathToFileURL(join(directory, file)).href);
   const folders = new Map<number, string>();
   const cluster = await createRealCluster();
   const nodes = await cluster.start((options) => {

@@ -2,7 +2,6 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { expect, it, onTestFinished } from "vitest";
-import { compileExample } from "../example.ts";
 import { loadExample } from "./load-example.ts";
 
 const jobCount = 400;
@@ -45,11 +44,10 @@ it.each([
     const example = loadExample("docs/parts/walrus.md", "// parallel-worker.ts", {
       "const retryDelayMs = 1_000;": createProgram(limits),
     });
-    const file = compileExample(example);
     const done = new Set<number>();
     const dead = new Set<number>();
     for (let run = 0; run <= kills; run++) {
-      const child = spawn(process.execPath, [file], { cwd: example.directory });
+      const child = spawn(process.execPath, [example.file], { cwd: example.directory });
       onTestFinished(() => void child.kill("SIGKILL"));
       const closed = once(child, "close");
       let errors = "";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { reservePort } from "@octopii/test-helpers/reserve-ports";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { compileExample, type Example } from "../example.ts";
+import type { Example } from "../example.ts";
 import { runExample } from "../run-example.ts";
 import { loadExample } from "./load-example.ts";
 
@@ -71,7 +71,6 @@ describe("the documentation", { timeout }, () => {
       // The client pauses until its input ends.
       [loop]: `${loop}\nfor await (const _ of process.stdin);`,
     });
-    compileExample(example);
     const start = (file: string) => {
       const cwd = example.directory;
       const child = spawn(process.execPath, [file], { cwd, env: { ...process.env, HOME: cwd } });
@@ -81,13 +80,13 @@ describe("the documentation", { timeout }, () => {
       return { child, exit: once(child, "exit"), read: async () => (await lines.next()).value };
     };
 
-    const server = start("server.js");
+    const server = start("server.ts");
     expect(await server.read()).toMatch(/^Listening/);
-    const client = start("client.js");
+    const client = start("client.ts");
     expect(await client.read()).toBe("Buy tea (developer)");
     server.child.kill("SIGKILL");
     await server.exit;
-    expect(await start("server.js").read()).toMatch(/^Listening/);
+    expect(await start("server.ts").read()).toMatch(/^Listening/);
     client.child.stdin.end();
     expect(await client.read()).toBe("No note 99.");
     expect(await client.exit).toEqual([0, null]);

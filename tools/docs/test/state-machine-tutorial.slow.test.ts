@@ -18,8 +18,8 @@ const blocks = parseCodeBlocks(page, text);
 
 const serverSource = `
 import { serve } from "@hono/node-server";
-import { createApi } from "./src/api.js";
-import { licences } from "./src/licences.js";
+import { createApi } from "./src/api.ts";
+import { licences } from "./src/licences.ts";
 const { fetch } = createApi(licences.testClient(), "dev");
 serve({ fetch, hostname: "127.0.0.1", port: 0 }, ({ port }) => process.send(port));
 `;
@@ -39,7 +39,7 @@ const normalize = (output: string) => output.replace(/\d{13}/g, "TIME").replaceA
 
 it("responds to the tutorial's requests as the page shows", async ({ skip }) => {
   skip(!findProgram("bash") || !findProgram("curl"), "It needs bash and curl.");
-  const server = spawn(process.execPath, ["--import", "tsx", "main.ts"], {
+  const server = spawn(process.execPath, ["main.ts"], {
     cwd: createEditedProject(),
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });

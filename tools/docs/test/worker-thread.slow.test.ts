@@ -7,7 +7,6 @@ import { pathToFileURL } from "node:url";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { connect } from "../../../packages/core/src/client/index.ts";
-import { compileExample } from "../example.ts";
 import { loadExample } from "./load-example.ts";
 
 const applicationProbes = `
@@ -53,11 +52,11 @@ it.for(["store", "core"])(
       "const options = ": "const options = JSON.parse(process.argv[2]); // ",
       '{ addresses, certificates: "client-tls" }': JSON.stringify(client),
     });
-    const script = compileExample(example);
+    const script = join(example.directory, example.file);
     appendFileSync(script, applicationProbes);
-    appendFileSync(join(example.directory, `${kind}-thread.js`), threadProbe);
+    appendFileSync(join(example.directory, `${kind}-thread.ts`), threadProbe);
     const start = async (id: number) => {
-      const settings = { execArgv: [], cwd: cluster.root, stdio: "pipe" as const };
+      const settings = { cwd: cluster.root, stdio: "pipe" as const };
       const child = await cluster.fork(pathToFileURL(script), id, {}, settings);
       await call(child, "warmUp");
       return child;

@@ -63,11 +63,10 @@ it("runs under octopii dev, and has the starter's deployment files", async () =>
   );
 
   const args = readScript(cwd, "dev");
-  const env = { ...process.env, NODE_ENV: undefined };
-  // The type stripping of Node.js cannot run an enum, so this needs the project's tsx.
-  const interceptor = `enum Status { teapot = 418 }
-    export const intercept = (request: Request, response: any) =>
-      request.url === "/tea" && Boolean(response.writeHead(Status.teapot).end());`;
+  // pnpm sets NODE_PATH, through which the project would find this repository's tsx.
+  const env = { ...process.env, NODE_ENV: undefined, NODE_PATH: undefined };
+  const interceptor = `export const intercept = (request: Request, response: any) =>
+      request.url === "/tea" && Boolean(response.writeHead(418).end());`;
   writeFileSync(join(cwd, "intercept.ts"), interceptor);
   args.push("--intercept=intercept.ts", `--port=${ports[0]}`, "--http=0");
   const dev = new DevProcess(cwd, args, env);
@@ -111,7 +110,7 @@ it("keeps every acknowledged write through a deploy, a migration and a restore",
   const children = new Map<number, ChildProcess>();
   const start = async (id: number) => {
     const env = getEnvironment(id);
-    const args = ["--import", "tsx", "src/server.ts"];
+    const args = ["src/server.ts"];
     const child = spawn(process.execPath, args, { cwd, env });
     for (const input of [child.stdout, child.stderr]) {
       // Node 3 must serve although the reader of its log has gone.

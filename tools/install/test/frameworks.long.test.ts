@@ -3,7 +3,7 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
@@ -150,8 +150,9 @@ it("serves Fastify's routes, and stops with a live query open", { timeout }, asy
     ["store", "http"],
     "fastify@5 typescript@5 @types/node@26",
   );
-  await runToEnd(project, "npx tsc --strict --skipLibCheck --module nodenext server.ts");
-  const server = await startServer(project, "server.js");
+  const options = "--strict --skipLibCheck --module nodenext --noEmit --allowImportingTsExtensions";
+  await runToEnd(project, `npx tsc ${options} server.ts`);
+  const server = await startServer(project, "server.ts");
   const live = await server.get("/stock/tea/live");
   let events = "";
   const sink = new WritableStream({
@@ -265,7 +266,8 @@ describe("the install page", { timeout }, () => {
     const check = `${tsc} --noEmit --skipLibCheck --target es2022 counter.ts await.ts --module`;
     await expectErrors(project, `${check} commonjs`, "TS2307");
     await expectErrors(project, `${check} node16`, "TS1479", "TS1309");
-    await expectErrors(project, "tsx await.ts", "Top-level await");
+    symlinkSync(join(repositoryRoot, "tools/node_modules/tsx"), join(project, "node_modules/tsx"));
+    await expectErrors(project, "node node_modules/tsx/dist/cli.mjs await.ts", "Top-level await");
     rmSync(join(project, "await.ts"));
 
     writeProject(project, {

@@ -186,7 +186,7 @@ describe("create-app", () => {
       OCTOPII_LISTEN_ADDRESS: `127.0.0.1:${raftPort}`,
     };
     const cwd = copyTemplate("starter");
-    const server = spawn(process.execPath, ["--import", "tsx", "src/server.ts"], { cwd, env });
+    const server = spawn(process.execPath, ["src/server.ts"], { cwd, env });
     onTestFinished(() => void server.kill("SIGKILL"));
     const closed = once(server, "close");
     const url = `http://127.0.0.1:${port}`;

@@ -13,8 +13,8 @@ const root = createSuiteDirectory();
 const [older, newer] = [1_700_000_000, 1_700_000_100];
 const example = (path: string) => join(repositoryRoot, "examples", path);
 const printReleases = `
-  import configure from "./next.config.mjs";
-  import { readRelease } from "./release.mjs";
+  import configure from "./next.config.mts";
+  import { readRelease } from "./release.mts";
   process.chdir(import.meta.dirname);
   let starter;
   try { starter = readRelease(); } catch (error) { starter = error.message; }
@@ -36,7 +36,7 @@ async function readReleases(folder: string, sourceTime?: string): Promise<Record
     SOURCE_DATE_EPOCH: sourceTime,
     GIT_CEILING_DIRECTORIES: root,
   };
-  const args = ["--import", "tsx", join(root, folder, "print.mts")];
+  const args = [join(root, folder, "print.mts")];
   const options = { cwd: repositoryRoot, env, timeoutMs: 100_000 };
   const { output } = await run(process.execPath, args, { ...options });
   return JSON.parse(/^\{.*\}$/m.exec(output)?.[0] ?? output);

@@ -1,6 +1,12 @@
 import { expect, it } from "vitest";
 import { repositoryRoot } from "../../shared/root.ts";
-import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "../documents.ts";
+import {
+  inspectAddresses,
+  inspectDependencies,
+  inspectImports,
+  inspectLinks,
+  inspectWidth,
+} from "../documents.ts";
 import { formatMarkdown } from "../markdown.ts";
 
 it.each([
@@ -13,6 +19,13 @@ it.each([
   ["[a](/etc/hosts)", "is an absolute path"],
 ])("rejects the link %s", (text, problem) => {
   expect(inspectLinks(repositoryRoot, "a.md", text)).toEqual([expect.stringContaining(problem)]);
+});
+
+it("rejects a TypeScript block that imports a .js file", () => {
+  const inspect = (file: string) =>
+    inspectImports("a.md", `\`\`\`ts\nimport { a } from "./${file}";\n\`\`\``);
+  expect(inspect("a.js")).toEqual([expect.stringContaining("a.md:1: import the .ts file")]);
+  expect(inspect("a.ts")).toEqual([]);
 });
 
 it("accepts valid links and ignores links in code", () => {

@@ -40,7 +40,7 @@ function createModule(source: string, file = "store.mjs", packages = ["store"]):
   mkdirSync(join(project, "node_modules/@octopii"), { recursive: true });
   for (const name of packages)
     symlinkSync(locatePackage(repository, name), join(project, "node_modules/@octopii", name));
-  symlinkSync(join(repository, "node_modules/tsx"), join(project, "node_modules/tsx"));
+  symlinkSync(join(repository, "tools/node_modules/tsx"), join(project, "node_modules/tsx"));
   const imports = 'import { defineStore, table } from "@octopii/store";';
   writeFileSync(join(project, file), `${imports}\n${source}`);
   return join(project, file);
