@@ -80,7 +80,7 @@ export const sessionMutants: MutantsByFile = {
   "packages/core/src/protocol/session.ts": [
     {
       name: "move a command that may have run to another session",
-      // `SessionCall.begin` asserts the same rule, so deleting the check would only fail the call.
+      // `SessionCall.place` asserts the same rule, so deleting the check would only fail the call.
       patches: [{ find: "if (call.mayHaveRun) throw error;", replace: "call.mayHaveRun = false;" }],
       tests: ["protocol/session-rules"],
     },
@@ -94,14 +94,15 @@ export const sessionMutants: MutantsByFile = {
       patches: [
         {
           find: "if (isEarlyError(error))",
-          replace: "if (call.mayHaveRun) this.#leaveWindow(call); if (isEarlyError(error))",
+          replace:
+            "if (call.mayHaveRun) { call.requeue(); this.#advance(); } if (isEarlyError(error))",
         },
       ],
       profile: "deploys-typed",
     },
     {
       name: "resend a typed command in another session",
-      // `SessionCall.begin` asserts the same rule, so deleting the check would only fail the call.
+      // `SessionCall.place` asserts the same rule, so deleting the check would only fail the call.
       patches: [{ find: "if (call.mayHaveRun) throw error;", replace: "call.mayHaveRun = false;" }],
       profile: "deploys-typed",
     },
@@ -109,21 +110,23 @@ export const sessionMutants: MutantsByFile = {
       name: "report a typed command that may have run as failed",
       patches: [
         {
-          find: "throw isUnknown ? withCommandId(error, commands.label, call) : error;",
-          replace: 'throw withOutcome(error, "failed");',
+          find: "return isUnknown ? withCommandId(error, commands.label, call) : error;",
+          replace: 'return withOutcome(error, "failed");',
         },
       ],
       profile: "deploys-typed",
     },
+  ],
+  "packages/core/src/protocol/session-call.ts": [
     {
       name: "send a command without naming the call before it",
-      patches: [{ find: "? call.previous.position : 0", replace: "? 0 : 0" }],
+      patches: [{ find: "? previous.#position : 0", replace: "? 0 : 0" }],
       tests: ["protocol/command-order"],
       profile: "order",
     },
     {
       name: "send a command without a position",
-      patches: [{ find: "position: call.position,", replace: "position: 0," }],
+      patches: [{ find: "position: this.#position,", replace: "position: 0," }],
       tests: ["protocol/command-order"],
       profile: "order",
     },

@@ -1,5 +1,5 @@
 import { createSimulation } from "@octopii/testing";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { CoreError, defineStateMachine, Rejection } from "../../src/index.ts";
 import {
   decodeEnvelope,
@@ -64,8 +64,20 @@ function createSession() {
   const burst = (length: number, command: string, options?: SessionCallOptions) =>
     Promise.all(Array.from({ length }, () => propose(command, options)));
   const run = <T>(promise: Promise<T>) => world.runUntilSettled(promise);
-  return { table, applied, faults, propose, burst, run };
+  return { session, table, applied, faults, propose, burst, run };
 }
+
+it("keeps the error of an await using block when the session cannot be closed", async () => {
+  const { session, propose, run } = createSession();
+  await run(propose("a"));
+  const close = vi.spyOn(session, "close").mockRejectedValue(lost);
+  const block = async () => {
+    await using _held = session;
+    throw refused;
+  };
+  await expect(block()).rejects.toBe(refused);
+  expect(close).toHaveBeenCalledOnce();
+});
 
 it("opens one session for a burst, and one more after it has expired", async () => {
   const { table, applied, burst, run } = createSession();
