@@ -7,7 +7,7 @@ import { repositoryRoot } from "../shared/root.ts";
 
 const topFolders = ["packages", "examples", "bench", "tools"];
 
-const { forbidden, options } = createRequire(import.meta.url)(
+const { forbidden, neverLoaded, options } = createRequire(import.meta.url)(
   join(repositoryRoot, ".dependency-cruiser.cjs"),
 );
 const { output } = await cruise(
@@ -23,6 +23,24 @@ for (const { rule, from, to, cycle = [] } of violations) {
   const path = [from, ...(cycle.length > 0 ? cycle.map(({ name }) => name) : [to])];
   const { comment } = forbidden.find(({ name }: { name: string }) => name === rule.name);
   console.error(`${rule.name}: ${path.join(" → ")}\n    ${comment}`);
+}
+
+const dependenciesOf = new Map(modules.map(({ source, dependencies }) => [source, dependencies]));
+for (const { name, comment, entry, path } of neverLoaded) {
+  // The chain of imports that leads to each loaded file. The map grows during the loop.
+  const chains = new Map<string, string>([[entry, entry]]);
+  if (!dependenciesOf.has(entry)) throw new Error(`${name}: ${entry} does not exist.`);
+  for (const [file, chain] of chains) {
+    if (new RegExp(path).test(file)) {
+      console.error(`${name}: ${chain}\n    ${comment}`);
+      process.exitCode = 1;
+      continue;
+    }
+    for (const { resolved, dependencyTypes } of dependenciesOf.get(file) ?? []) {
+      const isType = dependencyTypes.some((type) => type === "type-only" || type === "type-import");
+      if (!isType && !chains.has(resolved)) chains.set(resolved, `${chain} → ${resolved}`);
+    }
+  }
 }
 
 const sources = topFolders.flatMap((folder) => listFiles(repositoryRoot, folder, isTypeScript));

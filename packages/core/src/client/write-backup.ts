@@ -15,7 +15,6 @@ import {
   rule,
 } from "@octopii/common";
 import type { FileSystem, Random } from "@octopii/interfaces";
-import { maxUnsyncedBytes } from "@octopii/raft-server/internal";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.ts";
 import { CoreError, isCoreError } from "../types/errors.ts";
 
@@ -26,6 +25,9 @@ interface WriterDependencies {
   readonly fileSystem: FileSystem;
   readonly random: Random;
 }
+
+/** The bytes written between fsyncs, so that other writers on the disk never wait for gigabytes. */
+const maxUnsyncedBytes = 8 * 1024 * 1024;
 
 const aTarget = rule(
   "a path or a writable stream",

@@ -13,7 +13,7 @@ import {
  * Fsync after this many bytes, so that neither the final fsync nor the WAL's fsyncs on the same
  * disk wait for gigabytes.
  */
-export const maxUnsyncedBytes: number = 8 * 1024 * 1024;
+const maxUnsyncedBytes = 8 * 1024 * 1024;
 
 /**
  * Chunks queue behind a running write, up to this size, and then share one. In a busy process each
