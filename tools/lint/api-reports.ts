@@ -7,13 +7,15 @@ import { parseCommandLine } from "../shared/command-line.ts";
 import { listFiles, writeFiles } from "../shared/files.ts";
 import { repositoryRoot } from "../shared/root.ts";
 import { listEntries, listPublicPackages } from "../shared/workspace.ts";
+import { findUndisposableTypes } from "./find-undisposable-types.ts";
 import { findUnnamedTypes } from "./find-unnamed-types.ts";
 
 const { values } = parseCommandLine(
   `Usage: node tools/lint/api-reports.ts [--update]
 
-Fails if a report in packages/NAME/api differs from the built declarations, or if a function
-returns a type that no entry point exports.
+Fails if a report in packages/NAME/api differs from the built declarations, if a function
+returns a type that no entry point exports, or if a type with close() or return() cannot be held
+with using.
 
   --update   write the reports instead`,
   { update: { type: "boolean" } },
@@ -100,5 +102,12 @@ for (const { name, file, entry, path } of findUnnamedTypes(entryFiles)) {
   console.error(
     `A project with declaration: true cannot export the result of ${path} in ${entry}. Export the type ${name} of ${file}.`,
   );
+  process.exitCode = 1;
+}
+
+// An entry point named `internal` serves only the other packages.
+const publicFiles = entryFiles.filter((_, index) => !entries[index]?.name.endsWith("-internal"));
+for (const finding of findUndisposableTypes(publicFiles)) {
+  console.error(finding);
   process.exitCode = 1;
 }

@@ -76,21 +76,23 @@ export function watchCertificates(
 export function withCertificateReload(
   transport: RotatingTransport,
   options: ReloadOptions,
-): RotatingTransport {
+): RotatingTransport & AsyncDisposable {
   const aTransport = withMethods("a rotating transport", "replaceCredentials");
   checkArgument("withCertificateReload()", "transport", transport, aTransport);
   const replaceCredentials = transport.replaceCredentials.bind(transport);
   const watch = watchCertificates(replaceCredentials, options);
+  const close = (): Promise<void> => {
+    watch.cancel();
+    return transport.close();
+  };
   return {
     listen: transport.listen.bind(transport),
     connect: transport.connect.bind(transport),
     ...(transport.resolve && { resolve: transport.resolve.bind(transport) }),
     ...(transport.tcp && { tcp: transport.tcp }),
     replaceCredentials,
-    close: () => {
-      watch.cancel();
-      return transport.close();
-    },
+    close,
+    [Symbol.asyncDispose]: close,
   };
 }
 

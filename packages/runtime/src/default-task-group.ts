@@ -133,6 +133,10 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     return [...this.#tasks].map(({ name, status }) => ({ group: this.name, name, status }));
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
   close(options: RuntimeCloseOptions = {}): Promise<CloseSummary> {
     const invalid = findOptionsError("close()", options, closeRules);
     if (invalid !== null) return Promise.reject(invalid);

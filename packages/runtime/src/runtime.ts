@@ -78,7 +78,6 @@ export interface Runtime extends TaskGroup {
   stats(): RuntimeStats;
   /** Resolves when the runtime has closed, for any reason. */
   readonly closed: Promise<CloseSummary>;
-  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**

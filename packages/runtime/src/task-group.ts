@@ -71,6 +71,7 @@ export interface TaskGroup {
    * until the tasks are cancelled. Repeated calls return the same promise. Never rejects.
    */
   close(options?: RuntimeCloseOptions): Promise<CloseSummary>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /** The options of `close()`, for a runtime or a task group. */

@@ -41,7 +41,7 @@ export interface QuicTransportDependencies extends TransportDependencies {
 export function createQuicTransport(
   options: QuicTransportOptions,
   dependencies: QuicTransportDependencies = {},
-): RotatingTransport {
+): RotatingTransport & AsyncDisposable {
   checkDependencies("createQuicTransport()", dependencies, {
     resolveHost: anything,
     sockets: anything,

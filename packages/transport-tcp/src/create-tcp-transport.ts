@@ -13,7 +13,7 @@ import { TcpTransport } from "./tcp-transport.ts";
 export function createTcpTransport(
   options: TcpTransportOptions,
   dependencies: TcpTransportDependencies = {},
-): RotatingTransport {
+): RotatingTransport & AsyncDisposable {
   checkDependencies("createTcpTransport()", dependencies, {
     resolveHost: anything,
     duplex: aDuplexTransport,

@@ -319,3 +319,15 @@ describe.each([1, 1024])("entries() with batches of %i bytes", (maxBytes) => {
     expect((await iterate(change)).slice(4)).toEqual(["5:old5", "6:new6"]);
   });
 });
+
+it("ends a waiting tail of the log or of a cursor with its await using block", async () => {
+  await using log = await open();
+  let reads: Promise<IteratorResult<WalrusEntry>>[];
+  {
+    await using ofLog = log.tail("a", 1);
+    await using ofCursor = log.cursor("a", "reader").tail();
+    reads = [ofLog.next(), ofCursor.next()];
+    await rest();
+  }
+  expect((await Promise.all(reads)).map(({ done }) => done)).toEqual([true, true]);
+});

@@ -36,6 +36,8 @@ export interface LiveSource {
   readonly logger: Logger | undefined;
   readonly retryTimers: RetryTimers;
   readonly requestTimeoutMs: number;
+  /** Counts the waits for a result, during which a client keeps its process alive. */
+  readonly hold?: { begin(): void; end(): void };
   isStopped(): boolean;
 }
 
@@ -45,7 +47,7 @@ export function openLiveQuery(
   options: LiveOptions,
   source: LiveSource,
   read: (next: LiveRead) => Promise<Uint8Array>,
-): AsyncIterableIterator<Uint8Array> {
+): AsyncIterableIterator<Uint8Array> & AsyncDisposable {
   checkOptions("live()", options, {
     signal: aSignal,
     stateMachine: aString,
@@ -65,12 +67,14 @@ export function openLiveQuery(
     async () => {
       // The signal has a listener only during `next()`, so it does not retain an unused iterator.
       const stopListening = linkSignals(controller, signal);
+      source.hold?.begin();
       try {
         return await results.next();
       } catch (error) {
         if (isEnded) return { done: true, value: undefined };
         throw error;
       } finally {
+        source.hold?.end();
         stopListening();
       }
     },
@@ -128,9 +132,13 @@ async function* generateResults(
 export function createLiveIterator<Result>(
   read: () => Promise<IteratorResult<Result>>,
   stop: () => unknown,
-): AsyncIterableIterator<Result> {
+): AsyncIterableIterator<Result> & AsyncDisposable {
   let hasLooped = false;
   let isSpent = false;
+  const close = async (): Promise<void> => {
+    if (hasLooped) isSpent = true;
+    await stop();
+  };
   return {
     async next() {
       try {
@@ -142,10 +150,10 @@ export function createLiveIterator<Result>(
       }
     },
     async return() {
-      if (hasLooped) isSpent = true;
-      await stop();
+      await close();
       return { done: true, value: undefined };
     },
+    [Symbol.asyncDispose]: close,
     [Symbol.asyncIterator]() {
       if (isSpent) {
         const problem = "an earlier loop or an error has ended this query";

@@ -127,7 +127,7 @@ export interface BackedUpNode {
   /** Returns null unless an applied entry changes the replicated files. */
   decodeFileEntry(entry: Entry): FileEntry | null;
   /** Reads a file from any member, even a deleted one. Throws `FILE_LOST` if none has it. */
-  readFile(file: FileContent, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  readFile(file: FileContent, signal: AbortSignal): AsyncIterable<Uint8Array> & AsyncDisposable;
   /** Throws if the node's log conflicts with another member's. */
   expectConsistentLog(): void;
   /** Throws if a majority of the voters has another state. */

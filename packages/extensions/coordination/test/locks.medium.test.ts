@@ -184,6 +184,19 @@ it("elects candidates in turn and reports each leader to an observer", async () 
   expect(seen).toEqual([undefined, "A", "B", undefined]);
 });
 
+it("ends an observer and a watch that wait for a change when their block ends", async () => {
+  const { run, b } = await start();
+  async function leaveWaiting() {
+    await using leaders = b.observe("e");
+    await using events = b.kv.watch({ progress: true });
+    const iterators = [leaders[Symbol.asyncIterator](), events[Symbol.asyncIterator]()];
+    await Promise.all(iterators.map((one) => one.next()));
+    return iterators.map((one) => one.next());
+  }
+  const steps = await run(leaveWaiting().then((reads) => Promise.all(reads)));
+  expect(steps.map(({ done }) => done)).toEqual([true, true]);
+});
+
 it("rejects a candidate whose value could make the handover too large to commit", async () => {
   const { run, a } = await start();
   const value = "v".repeat(4_097);

@@ -49,6 +49,7 @@ export interface HttpHandlerDependencies {
 export interface NodeHttpHandler extends HttpHandler {
   /** Removes the node's metrics from the registry, and stops measuring the event-loop delay. */
   close(): void;
+  [Symbol.dispose](): void;
 }
 
 /** The dashboard shows a member as down if it does not respond within this time. */
@@ -82,7 +83,8 @@ export function createHttpHandler(
     ...createHealthRoutes(core, { maxLagMs, clock, scheduler }),
     ...createDashboardRoutes(createMonitor(core, clock)),
   };
-  return Object.assign(createRouter(batchRequests(routes, clock, scheduler), basePath), { close });
+  const router = createRouter(batchRequests(routes, clock, scheduler), basePath);
+  return Object.assign(router, { close, [Symbol.dispose]: close });
 }
 
 /** Creates a monitor that records the node's elections and alarms even while no page is open. */

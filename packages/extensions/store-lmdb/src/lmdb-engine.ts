@@ -12,7 +12,7 @@ type Logger = Parameters<Persistence["open"]>[1];
  * directory. Each node needs its own. The node rebuilds a damaged database. Any other storage error
  * has the code `OCTOPII_INTERNAL`, and fails the start or stops the node.
  */
-export function lmdbEngine(): Engine {
+export function lmdbEngine(): Engine & AsyncDisposable {
   return new LmdbEngine();
 }
 
@@ -85,6 +85,10 @@ class LmdbEngine implements Engine {
     if (file === null) return;
     await file.close();
     this.#folder.recordClosed();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   async #open(directory: string, logger: Logger): Promise<Uint8Array | null> {

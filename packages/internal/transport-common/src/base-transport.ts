@@ -197,6 +197,10 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     return this.#closing;
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   #close(): Promise<void> {
     this.#expiryWatch?.cancel();
     for (const dial of this.#dials) dial.fail(this.createClosedError());

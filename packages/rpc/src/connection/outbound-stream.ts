@@ -56,6 +56,10 @@ export class OutboundStream<Request, Response> implements AsyncIterableIterator<
     return { done: true, value: undefined };
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
   [Symbol.asyncIterator](): this {
     return this;
   }

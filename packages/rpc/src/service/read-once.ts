@@ -7,7 +7,7 @@ import { createArgumentError } from "@octopii/common";
 export function readOnce(
   call: string,
   messages: AsyncIterable<unknown>,
-): AsyncIterableIterator<unknown> {
+): AsyncIterableIterator<unknown> & AsyncDisposable {
   const source = messages[Symbol.asyncIterator]();
   let hasMessages = false;
   let spentState: string | null = null;
@@ -21,11 +21,15 @@ export function readOnce(
     failure ??= { error };
     throw error;
   };
+  const close = async (reason?: unknown): Promise<IteratorResult<unknown>> => {
+    spentState ??= "was closed by an earlier reader";
+    return source.return?.(reason) ?? { done: true, value: undefined };
+  };
   return {
     next: () => source.next().then(onStep, onError),
-    async return(reason) {
-      spentState ??= "was closed by an earlier reader";
-      return source.return?.(reason) ?? { done: true, value: undefined };
+    return: close,
+    async [Symbol.asyncDispose]() {
+      await close();
     },
     [Symbol.asyncIterator]() {
       if (failure !== null) throw failure.error;

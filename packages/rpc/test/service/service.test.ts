@@ -28,12 +28,23 @@ describe("a service", () => {
     expect(await collect(client.negate([1, 2]))).toEqual([-1, -2]);
     expectTypeOf(client.double).parameter(0).toEqualTypeOf<number>();
     expectTypeOf(client.double).returns.toEqualTypeOf<Promise<number>>();
-    expectTypeOf(client.count).returns.toEqualTypeOf<AsyncIterable<number>>();
+    expectTypeOf(client.count).returns.toEqualTypeOf<AsyncIterable<number> & AsyncDisposable>();
     expectTypeOf(client.sum).returns.toEqualTypeOf<Promise<number>>();
     expectTypeOf(client.negate)
       .parameter(0)
       .toEqualTypeOf<Iterable<number> | AsyncIterable<number>>();
     expectTypeOf(numberHandlers.sum).parameter(0).toEqualTypeOf<AsyncIterable<number>>();
+  });
+
+  it("closes a stream at the end of its await using block", async () => {
+    const { client } = await start(numbers, numberHandlers);
+    let iterator: AsyncIterator<number>;
+    {
+      await using stream = client.count(3);
+      iterator = stream[Symbol.asyncIterator]();
+      expect((await iterator.next()).value).toBe(1);
+    }
+    expect((await iterator.next()).done).toBe(true);
   });
 
   it("supports raw bytes, codecs, no request and class instances", async () => {

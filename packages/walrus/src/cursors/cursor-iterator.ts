@@ -16,6 +16,10 @@ export class CursorIterator implements AsyncIterableIterator<WalrusEntry> {
     this.#entries = this.#iterate(follow(this.#stop.signal), signal);
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
   [Symbol.asyncIterator](): this {
     return this;
   }

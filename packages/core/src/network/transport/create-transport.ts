@@ -54,7 +54,7 @@ export interface CreateTransportOptions extends Omit<TlsTransportOptions, "ident
 export async function createTransport(
   options: CreateTransportOptions,
   dependencies: TransportDependencies = {},
-): Promise<RotatingTransport> {
+): Promise<RotatingTransport & AsyncDisposable> {
   checkArgument("createTransport()", "options", options, anObject);
   checkDependencies("createTransport()", dependencies, { resolveHost: anything });
   const {

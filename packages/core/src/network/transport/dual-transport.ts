@@ -105,6 +105,10 @@ export class DualTransport implements RotatingTransport {
     return this.#closing;
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   #load(): Promise<unknown> {
     this.#loading ??= this.#loadEngine().catch((error: unknown) => this.#disableQuic(error));
     return this.#loading;

@@ -41,7 +41,7 @@ export async function serveAppProxy(
   port: number,
   listPorts: () => readonly number[],
   intercept?: (request: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>,
-): Promise<HttpServer> {
+): Promise<Pick<HttpServer, "url" | "close">> {
   let turn = 0;
   const connectToNode = async (client: Duplex): Promise<Socket> => {
     const deadline = performance.now() + connectTimeoutMs;

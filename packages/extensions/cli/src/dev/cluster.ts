@@ -153,6 +153,7 @@ export interface DevCluster {
    * promise.
    */
   close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 const pollMs = 50;
@@ -190,7 +191,7 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
       return new NodeProcess(member, paths, app?.launches.get(member.id) ?? program, supervisor);
     });
     let dev: DevCluster | undefined;
-    let proxy: HttpServer | null = null;
+    let proxy: Pick<HttpServer, "url" | "close"> | null = null;
     if (app !== null) {
       const listPorts = () => listServing(processes).map((id) => app.port + id);
       proxy = await serveAppProxy(app.port, listPorts, (request, response) => {
@@ -252,7 +253,7 @@ async function createCluster(
   description: Pick<DevCluster, "name" | "directory" | "members">,
   clientConfig: ClientConfig,
   processes: readonly NodeProcess[],
-  proxy: HttpServer | null,
+  proxy: Pick<HttpServer, "url" | "close"> | null,
   lock: FileLock,
 ): Promise<DevCluster> {
   const client = await connect(clientConfig);
@@ -309,6 +310,7 @@ async function createCluster(
       closing ??= close();
       return closing;
     },
+    [Symbol.asyncDispose]: () => cluster.close(),
   };
   return cluster;
 }

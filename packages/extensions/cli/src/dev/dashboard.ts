@@ -14,7 +14,7 @@ const refreshIntervalMs = 1_000;
 export async function serveDashboard(
   cluster: DevCluster,
   address: string | undefined,
-): Promise<HttpServer> {
+): Promise<Pick<HttpServer, "url" | "close">> {
   const handler = createDashboardHandler(async () => {
     await cluster.refresh();
     return cluster.report();

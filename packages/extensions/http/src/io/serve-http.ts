@@ -30,6 +30,7 @@ export interface HttpServer {
   readonly url: string;
   /** Stops listening and closes all connections. */
   close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 const limits = {
@@ -86,14 +87,13 @@ export async function serveHttp(
   const bound = server.address() as AddressInfo;
   // A failed accept(), as with EMFILE, affects one connection and must not end the process.
   server.on("error", () => undefined);
-  return {
-    url: `http://${formatAddress(bound.address, bound.port)}`,
-    close: () =>
-      new Promise((resolve) => {
-        server.close(() => resolve());
-        server.closeAllConnections();
-      }),
-  };
+  const close = (): Promise<void> =>
+    new Promise((resolve) => {
+      server.close(() => resolve());
+      server.closeAllConnections();
+    });
+  const url = `http://${formatAddress(bound.address, bound.port)}`;
+  return { url, close, [Symbol.asyncDispose]: close };
 }
 
 /** Whether a `Host` header names something that an attacker's DNS server does not control. */

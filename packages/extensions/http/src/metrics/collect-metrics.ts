@@ -13,6 +13,7 @@ export interface CollectMetricsOptions {
 export interface MetricsCollector {
   /** Removes the node's series. Until then, a closed node is exported as not running. */
   close(): void;
+  [Symbol.dispose](): void;
 }
 
 const exporters = new WeakMap<object, Exporter>();
@@ -34,10 +35,9 @@ export function collectMetrics(
   const exporter = exporters.getOrInsertComputed(registry, () => new Exporter(registry));
   const { cluster, id } = ("cluster" in node ? node.cluster : node).status();
   let remove: (() => void) | null = exporter.add(node, { cluster, node: String(id) });
-  return {
-    close() {
-      remove?.();
-      remove = null;
-    },
+  const close = (): void => {
+    remove?.();
+    remove = null;
   };
+  return { close, [Symbol.dispose]: close };
 }

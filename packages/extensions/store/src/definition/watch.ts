@@ -53,4 +53,5 @@ export type Watch<T> = <Name extends keyof T & string, Progress extends boolean 
   options?: WatchOptions<KeyOf<T[Name]>, Progress>,
 ) => AsyncIterableIterator<
   Change<ValueOf<T[Name]>, KeyOf<T[Name]>> | (true extends Progress ? WatchProgress : never)
->;
+> &
+  AsyncDisposable;

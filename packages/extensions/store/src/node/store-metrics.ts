@@ -24,13 +24,11 @@ export class StoreMetrics {
     const core = this.#parts.cluster.instrument(metrics);
     const recorder = { duration: metrics.histogram("octopii_store_batch_duration_seconds") };
     this.#recorders.add(recorder);
-    return {
-      sample: () => [...core.sample(), ...this.#sample()],
-      close: () => {
-        this.#recorders.delete(recorder);
-        core.close();
-      },
+    const close = (): void => {
+      this.#recorders.delete(recorder);
+      core.close();
     };
+    return { sample: () => [...core.sample(), ...this.#sample()], close, [Symbol.dispose]: close };
   }
 
   /** Records a batch of commands once it has been applied. */

@@ -25,7 +25,7 @@ export interface HandshakeRequest {
 }
 
 /** A listener, as the network and the dialer see it. */
-export interface HandshakeListener extends Listener {
+export interface HandshakeListener extends Listener, AsyncDisposable {
   readonly endpoint: Endpoint;
   receiveHandshake(request: HandshakeRequest): void;
 }

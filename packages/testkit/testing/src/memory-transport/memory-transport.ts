@@ -80,6 +80,10 @@ class MemoryTransport implements Transport {
     return this.#closing;
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   async #close(): Promise<void> {
     const { connections, listeners } = this.#core;
     const error = new TransportError(
@@ -127,7 +131,7 @@ function createAddressInUseError(address: string): Error {
 export function createMemoryTransport(
   network: MemoryNetwork,
   options: MemoryTransportOptions,
-): Transport {
+): Transport & AsyncDisposable {
   const call = "createMemoryTransport()";
   checkArgument(call, "network", network, withMethods("a memory network", "endpoint"));
   checkArgument(call, "options.identity", options?.identity, anObject);
@@ -138,7 +142,7 @@ export function createMemoryTransport(
 export function openTransport(
   network: NetworkRegistry,
   options: MemoryTransportOptions,
-): Transport {
+): Transport & AsyncDisposable {
   const { identity, host = "localhost", identify = acceptAnyPeer, ...limits } = options;
   const config = resolveOptions("memory transport", transportTable, limits, createOptionsError);
   const chain = [new TextEncoder().encode(JSON.stringify(identity))];
@@ -182,6 +186,10 @@ class MemoryListener implements HandshakeListener {
       this.#core.listeners.delete(this);
     }
     return Promise.resolve();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   /** Accepts or rejects a connection attempt. */

@@ -141,7 +141,7 @@ class Rows {
 }
 
 /** Creates an engine that keeps its rows in memory. Each node needs its own. */
-export function memoryEngine(): Engine {
+export function memoryEngine(): Engine & AsyncDisposable {
   const rows = new Rows();
   return {
     get: rows.get.bind(rows),
@@ -152,6 +152,7 @@ export function memoryEngine(): Engine {
     delete: rows.delete.bind(rows),
     restore: rows.restore.bind(rows),
     close: async () => undefined,
+    [Symbol.asyncDispose]: async () => undefined,
   };
 }
 

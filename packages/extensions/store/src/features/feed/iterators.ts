@@ -43,7 +43,7 @@ export function watch(
   client: FeedClient,
   table: string,
   options: AnyOptions = {},
-): AsyncIterableIterator<Change | WatchProgress> {
+): AsyncIterableIterator<Change | WatchProgress> & AsyncDisposable {
   checkArgument("watch()", "table", table, aTableName);
   checkOptions("watch()", options, optionRules);
   validateBounds(table, options, ["prefix"]);

@@ -70,7 +70,7 @@ export async function readOwnerFile(directory: string): Promise<OwnerFile> {
 export function createOwnerTransport(
   options: { readonly directory: string },
   dependencies: TransportDependencies = {},
-): Transport {
+): Transport & AsyncDisposable {
   const directory = resolve(options.directory);
   let inner: Promise<RotatingTransport> | undefined;
   let isClosed = false;
@@ -103,6 +103,9 @@ export function createOwnerTransport(
       isClosed = true;
       const transport = await inner?.catch(() => undefined);
       await transport?.close();
+    },
+    [Symbol.asyncDispose]() {
+      return this.close();
     },
   };
 }
