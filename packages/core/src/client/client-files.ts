@@ -1,5 +1,6 @@
 import { linkSignals } from "@octopii/common";
 import type { Channel } from "@octopii/rpc/channel";
+import type { ProcessHold } from "@octopii/system";
 import { createFiles, type FileBackend } from "../protocol/create-files.ts";
 import { fileCallMethod, type OpenRequest, openFileMethod } from "../protocol/file-methods.ts";
 import { maxCallTimeoutMs } from "../protocol/retry.ts";
@@ -13,7 +14,7 @@ import { ClientPutter } from "./client-putter.ts";
  * have had no effect, because a second node would take it for a new call.
  */
 export function createClientFiles(channel: Channel, context: ClientContext): Files {
-  const { requestTimeoutMs, scheduler } = context;
+  const { requestTimeoutMs, scheduler, hold } = context;
   const putter = new ClientPutter(channel, context);
   const open = (request: OpenRequest, signal: AbortSignal) =>
     channel.stream(openFileMethod, [{ timeoutMs: requestTimeoutMs, ...request }], {
@@ -40,18 +41,41 @@ export function createClientFiles(channel: Channel, context: ClientContext): Fil
   }
   const backend: FileBackend = {
     call: ({ timeoutMs = requestTimeoutMs, ...call }, signal) =>
-      channel.call(fileCallMethod, call, {
-        timeoutMs: Math.min(timeoutMs, maxCallTimeoutMs),
-        idempotent: call.type !== "delete",
-        ...(signal && { signal }),
-      }),
+      hold.during(
+        channel.call(fileCallMethod, call, {
+          timeoutMs: Math.min(timeoutMs, maxCallTimeoutMs),
+          idempotent: call.type !== "delete",
+          ...(signal && { signal }),
+        }),
+      ),
     open(request, signal) {
       const { id, timeoutMs = requestTimeoutMs } = request;
       // The channel gives up on an outage after `requestTimeoutMs`, and its error has the cause.
       const needsTimer = id === undefined && timeoutMs < requestTimeoutMs;
-      return needsTimer ? openWithin(timeoutMs, request, signal) : open(request, signal);
+      const messages = needsTimer ? openWithin(timeoutMs, request, signal) : open(request, signal);
+      return holdWhileReading(hold, messages);
     },
-    put: (name, source, options) => putter.put(name, source, options),
+    put: (name, source, options) => hold.during(putter.put(name, source, options)),
   };
   return createFiles(backend, scheduler);
+}
+
+/** Like the body of a `fetch()`, a download that is not being read lets the process exit. */
+async function* holdWhileReading<Message>(
+  hold: ProcessHold,
+  messages: AsyncIterable<Message>,
+): AsyncGenerator<Message, void, void> {
+  hold.begin();
+  try {
+    for await (const message of messages) {
+      hold.end();
+      try {
+        yield message;
+      } finally {
+        hold.begin();
+      }
+    }
+  } finally {
+    hold.end();
+  }
 }

@@ -190,7 +190,13 @@ export class ClientTransfers {
   async #getLane(): Promise<ShippingLane> {
     const createLane = await loadLane();
     if (this.#closedError !== null) throw this.#closedError;
-    const { clock, scheduler, random, fileSystem, logger = noopLogger } = this.#context;
+    const {
+      clock,
+      idleScheduler: scheduler,
+      random,
+      fileSystem,
+      logger = noopLogger,
+    } = this.#context;
     this.#lane ??= createLane({ clock, scheduler, random, fileSystem, logger });
     return this.#lane;
   }
@@ -211,9 +217,11 @@ export class ClientTransfers {
       copyMetadata(options);
     const { signal } = options;
     checkOptions(caller, { connectTimeoutMs, signal }, connectRules);
-    const lease = await this.#connections.acquire(member, connectTimeoutMs, signal);
+    const { hold } = this.#context;
+    const lease = await hold.during(this.#connections.acquire(member, connectTimeoutMs, signal));
     const id = lease.connection.peer.nodeId as NodeId;
     let isInterrupted = false;
+    hold.begin();
     try {
       const result = await transfer(await this.#getLane(), lease.connection, laneOptions);
       return { ...result, member: id };
@@ -224,6 +232,7 @@ export class ClientTransfers {
         await this.#connections.checkAdmitted(lease.connection);
       throw copyError(error, { details: { ...error.details, member: id } });
     } finally {
+      hold.end();
       lease.release(isInterrupted);
     }
   }

@@ -18,6 +18,7 @@ import {
   rule,
 } from "@octopii/common";
 import type { DuplexTransport, TlsCredentials, Transport } from "@octopii/interfaces";
+import { backgroundScheduler } from "@octopii/system";
 import { createTransport } from "../network/transport/create-transport.ts";
 import type { TransportName } from "../types/node-options.ts";
 import { type Client, type ClientDependencies, createClient } from "./client.ts";
@@ -83,11 +84,13 @@ export async function connect(
 
 async function openTransport(
   options: ConnectOptions,
-  { logger }: Pick<ClientDependencies, "logger">,
+  { logger, scheduler = backgroundScheduler }: Pick<ClientDependencies, "logger" | "scheduler">,
 ): Promise<Transport> {
   const logging = { ...(logger && { logger }) };
+  // The transport uses real sockets, so it needs real timers, which another scheduler may not have.
+  const dependencies = { ...logging, ...(scheduler.isBackground && { scheduler }) };
   const open = (credentials: TlsCredentials) =>
-    createTransport({ transport: options.transport ?? "auto", credentials }, logging);
+    createTransport({ transport: options.transport ?? "auto", credentials }, dependencies);
   if (options.credentials !== undefined) return open(options.credentials);
   if (options.dev)
     return open(await loadDevCertificates(options.certificates as string | undefined));

@@ -56,7 +56,7 @@ export class LaneConnections {
   constructor(channel: Channel, context: ClientContext) {
     this.#channel = channel;
     this.#context = context;
-    this.#dialer = new AdaptiveDialer(context);
+    this.#dialer = new AdaptiveDialer({ ...context, scheduler: context.idleScheduler });
   }
 
   /** Connects to `member`, and retries for `timeoutMs` while it is unreachable or unknown. */
@@ -219,10 +219,10 @@ export class LaneConnections {
     if (isSuspect) this.#forget(key, link);
     link.users -= 1;
     if (link.users > 0) return;
-    const { clock, scheduler } = this.#context;
+    const { clock, idleScheduler } = this.#context;
     link.releasedAt = clock.wallTime();
     if (this.#links.get(key) !== link) this.#close(key, link);
-    else link.idleTimer = scheduler.setTimer(idleMs, () => this.#close(key, link));
+    else link.idleTimer = idleScheduler.setTimer(idleMs, () => this.#close(key, link));
   }
 
   #close(key: NodeId | string, link: Link): void {

@@ -33,6 +33,7 @@ export { createHttpServer, httpLimits, readBody } from "./listeners/http-server.
 export { QueuedSocket, type RawSocket } from "./listeners/queued-socket.ts";
 export { systemMeasureMemory } from "./memory.ts";
 export { onExit } from "./on-exit.ts";
+export { ProcessHold } from "./process-hold.ts";
 export { systemRandom } from "./random.ts";
 export { systemHostName, systemResolveHost } from "./resolve-host.ts";
 export { runFileJob } from "./run-file-job.ts";

@@ -6,7 +6,7 @@ import { isStoreError } from "../../definition/errors.ts";
 import type { TimerClient } from "../../definition/operations.ts";
 import { editCommand, importCommand, purgeCommand } from "../../execution/requests/batch.ts";
 import type { ConnectOptions } from "../../remote/client/connect-options.ts";
-import { callAnyNode, openConnection } from "../../remote/client/link.ts";
+import { openConnection } from "../../remote/client/link.ts";
 import { handlerStatsMethod, mayEditMethod } from "../../remote/rpc/protocol.ts";
 import { decodeChangePage, type EncodedChangePage } from "./read-row-changes.ts";
 import { encodeMissing, type SizeStep } from "./read-rows.ts";
@@ -20,7 +20,7 @@ export function connectAdmin(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies> = {},
 ): AdminClient {
-  const { command, query, store, opening } = openConnection(
+  const { command, query, store, callAnyNode } = openConnection(
     { version: "any", ...options },
     dependencies,
   );
@@ -30,8 +30,9 @@ export function connectAdmin(
     watch: store.watch as AdminClient["watch"],
     jobs: store.jobs,
     close: store.close,
-    mayEdit: (limits) => callAnyNode(opening, mayEditMethod, limits),
-    handlerStats: (limits) => callAnyNode(opening, handlerStatsMethod, limits),
+    [Symbol.asyncDispose]: store.close,
+    mayEdit: (limits) => callAnyNode(mayEditMethod, limits),
+    handlerStats: (limits) => callAnyNode(handlerStatsMethod, limits),
     timers: createTimerClient(command, query),
     describe: (limits) => query("$data.describe", undefined, limits) as never,
     get: (table, key, limits) => query("$data.get", [table, key], limits) as never,

@@ -29,7 +29,14 @@ import {
 import { toCallerError } from "@octopii/core/internal";
 import type { Clock } from "@octopii/interfaces";
 import { isRpcError, type Method } from "@octopii/rpc";
-import { createDefaultLogger, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import {
+  backgroundScheduler,
+  createDefaultLogger,
+  ProcessHold,
+  systemClock,
+  systemRandom,
+  systemScheduler,
+} from "@octopii/system";
 import { StoreError, toStoreError } from "../../definition/errors.ts";
 import { aTracing } from "../../definition/rules.ts";
 import type { CallOptions, Store } from "../../definition/store.ts";
@@ -92,7 +99,8 @@ const aTransport = withMethods("a transport", "connect", "close");
  */
 interface Connection extends Calls {
   readonly store: Store;
-  readonly opening: Promise<Client>;
+  /** Calls a method that any member can answer. */
+  readonly callAnyNode: <T>(method: Method<null, T>, limits: CallOptions | undefined) => Promise<T>;
 }
 
 /** Makes single attempts to reach a store. The `Caller` and `FeedClient` above it retry. */
@@ -131,6 +139,9 @@ export function openLink(
   const system = resolveSystem(dependencies);
   const opening = openClient(options, {
     ...system,
+    // The timers of a call, a feed and a worker keep the process alive. An attempt that outlasts its
+    // call, such as one that a hedge has overtaken, must not.
+    scheduler: dependencies.scheduler ?? backgroundScheduler,
     ...(transport && { transport }),
     ...(logger && { logger }),
   });
@@ -162,7 +173,9 @@ export function openConnection(
   const calls = caller.bind();
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger());
   const closing = new AbortController();
-  const close = async (): Promise<void> => {
+  const hold = new ProcessHold(dependencies.scheduler === undefined);
+  const close = (): Promise<void> => hold.close(closeParts());
+  const closeParts = async (): Promise<void> => {
     const workersClosed = jobs.close();
     if (jobs.hasWorkers) await workersClosed;
     closing.abort(new StoreError("OCTOPII_CLOSED", "The client is closed."));
@@ -173,7 +186,11 @@ export function openConnection(
     { ...system, ...link, ...calls, logger, closed: closing.signal, close },
     options,
   );
-  return { ...calls, store, opening: link.opening };
+  return {
+    ...calls,
+    store,
+    callAnyNode: (method, limits) => hold.during(callAnyNode(link.opening, method, limits)),
+  };
 }
 
 /** Completes the injected clock, scheduler and random source with those of the process. */
@@ -182,8 +199,7 @@ export function resolveSystem(given: Partial<BatcherDependencies>): BatcherDepen
   return { clock, scheduler, random };
 }
 
-/** Calls a method that any member can answer. */
-export async function callAnyNode<T>(
+async function callAnyNode<T>(
   opening: Promise<Client>,
   method: Method<null, T>,
   limits: CallOptions | undefined,

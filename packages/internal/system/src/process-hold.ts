@@ -1,7 +1,6 @@
 import { maxTimerMs, onAbort } from "@octopii/common";
 
-type Messages = AsyncIterableIterator<unknown>;
-type Caller = (request: unknown, options?: { signal?: AbortSignal }) => Promise<unknown> | Messages;
+type Messages<Message> = AsyncIterableIterator<Message> & AsyncDisposable;
 
 /**
  * Keeps the process alive while a client's calls run.
@@ -14,18 +13,27 @@ type Caller = (request: unknown, options?: { signal?: AbortSignal }) => Promise<
 export class ProcessHold {
   #running = 0;
   #timer: NodeJS.Timeout | null = null;
-  #isClosed = false;
+  #isEnabled: boolean;
 
-  /** Returns a client whose calls and streams hold the process. */
-  wrapClient<Client extends object>(client: Client): Client {
-    const wrap =
-      (call: Caller): Caller =>
-      (request, options) => {
-        const result = call(request, options);
-        return "then" in result ? this.#during(result) : this.#wrapStream(result, options?.signal);
-      };
-    const entries = Object.entries(client as Record<string, Caller>);
-    return Object.fromEntries(entries.map(([key, call]) => [key, wrap(call)])) as Client;
+  /**
+   * @param isEnabled - False for a client that was given a scheduler. Its time may be simulated, and
+   *   a call that is never run to its end would then keep the real process alive.
+   */
+  constructor(isEnabled = true) {
+    this.#isEnabled = isEnabled;
+  }
+
+  /** Holds the process until the matching {@link end}. */
+  begin(): void {
+    this.#running += 1;
+    if (this.#running > 1 || !this.#isEnabled) return;
+    this.#timer ??= setInterval(() => undefined, maxTimerMs);
+    this.#timer.ref();
+  }
+
+  end(): void {
+    this.#running -= 1;
+    if (this.#running === 0) this.#timer?.unref();
   }
 
   /**
@@ -33,29 +41,35 @@ export class ProcessHold {
    * stream, also one whose reader will never ask for its end.
    */
   close(closing: Promise<void>): Promise<void> {
-    return this.#during(closing).then(() => {
-      this.#isClosed = true;
+    return this.during(closing).then(() => {
+      this.#isEnabled = false;
       clearInterval(this.#timer ?? undefined);
       this.#timer = null;
     });
   }
 
   /** Holds the process until `work` has settled. */
-  #during<T>(work: Promise<T>): Promise<T> {
-    this.#acquire();
+  during<T>(work: Promise<T>): Promise<T> {
+    if (!this.#isEnabled) return work;
+    this.begin();
     return work.then(this.#releaseAndReturn, this.#releaseAndThrow);
   }
 
   /** A stream starts at its first `next()`. It ends when it is done, throws, returns or aborts. */
-  #wrapStream(source: Messages, signal: AbortSignal | undefined): Messages {
+  duringStream<Message>(
+    messages: AsyncIterable<Message> & AsyncDisposable,
+    signal: AbortSignal | undefined,
+  ): AsyncIterable<Message> & AsyncDisposable {
+    if (!this.#isEnabled) return messages;
+    const source = messages[Symbol.asyncIterator]() as Required<Messages<Message>>;
     let stopListening: (() => void) | undefined;
     let state: "new" | "running" | "ended" = "new";
     const end = (): void => {
-      if (state === "running") this.#release();
+      if (state === "running") this.end();
       state = "ended";
       stopListening?.();
     };
-    const onStep = (step: IteratorResult<unknown>): IteratorResult<unknown> => {
+    const onStep = (step: IteratorResult<Message>): IteratorResult<Message> => {
       if (step.done) end();
       return step;
     };
@@ -63,43 +77,33 @@ export class ProcessHold {
       end();
       throw error;
     };
-    return {
+    const held: Messages<Message> = {
       next: () => {
         if (state === "new") {
           state = "running";
-          this.#acquire();
+          this.begin();
           stopListening = onAbort(signal, end);
         }
         return source.next().then(onStep, onError);
       },
-      return: (reason) => (source as Required<Messages>).return(reason).finally(end),
+      return: (reason) => source.return(reason).finally(end),
       [Symbol.asyncIterator]() {
         // This throws if the stream is spent.
         source[Symbol.asyncIterator]();
         return this;
       },
+      [Symbol.asyncDispose]: () => Promise.resolve(source[Symbol.asyncDispose]()).finally(end),
     };
-  }
-
-  #acquire(): void {
-    this.#running += 1;
-    if (this.#isClosed) return;
-    this.#timer ??= setInterval(() => undefined, maxTimerMs);
-    this.#timer.ref();
-  }
-
-  #release(): void {
-    this.#running -= 1;
-    if (this.#running === 0) this.#timer?.unref();
+    return held;
   }
 
   readonly #releaseAndReturn = <T>(value: T): T => {
-    this.#release();
+    this.end();
     return value;
   };
 
   readonly #releaseAndThrow = (error: unknown): never => {
-    this.#release();
+    this.end();
     throw error;
   };
 }
