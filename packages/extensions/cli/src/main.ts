@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { createReadStream, fstatSync } from "node:fs";
-import { run } from "./program.ts";
+import { enablePrivateCompileCache } from "./compile-cache.ts";
 import { openStdout, superviseOutput } from "./terminal/output.ts";
 
 /**
@@ -13,6 +13,10 @@ function openStdin(): NodeJS.ReadStream {
   if (!stats?.isBlockDevice() && !stats?.isDirectory()) return process.stdin;
   return createReadStream("", { fd: 0 }) as unknown as NodeJS.ReadStream;
 }
+
+// A node starts once, and would keep the cache's entries in memory for as long as it runs.
+if (process.argv[2] !== "node") enablePrivateCompileCache();
+const { run } = await import("./program.ts");
 
 const { stderr, env } = process;
 const io = { stdin: openStdin(), stdout: openStdout(), stderr, env };

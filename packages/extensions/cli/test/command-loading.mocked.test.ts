@@ -31,9 +31,11 @@ it("imports only the named command, and finds each one that the help lists", asy
   expect(loaded).toEqual(["certs", "node"]);
 
   const help = await readHelp();
-  expect(loaded).toContain("http");
+  expect(loaded).toEqual(["certs", "node"]);
   const list = help.slice(help.indexOf("Commands:"), help.indexOf("  help "));
   const names = list.match(/(?<=^ {2})[a-z-]+/gm) ?? [];
   expect(names).toEqual(expect.arrayContaining(["dev", "reset-time", "wal"]));
   for (const name of names) expect(await readHelp(name)).toContain(`Usage: octopii ${name} `);
+  expect(loaded).toContain("http");
+  expect(await readHelp("--", "help", "wal")).toMatch(/^Inspect and repair.*\n +repair /ms);
 }, 120_000);

@@ -1,6 +1,4 @@
 import { readFile } from "node:fs/promises";
-import http from "node:http";
-import https from "node:https";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import type * as Sdk from "@aws-sdk/client-s3";
@@ -52,8 +50,9 @@ export async function createS3Client(location: S3Location): Promise<S3Connection
     // Unlike the SDK's own agents, these use the process's proxy and close idle connections.
     requestHandler: {
       connectionTimeout: connectionTimeoutMs,
-      httpAgent: http.globalAgent,
-      httpsAgent: https.globalAgent,
+      // An import of node:http would load undici into every process that loads this package.
+      httpAgent: process.getBuiltinModule("node:http").globalAgent,
+      httpsAgent: process.getBuiltinModule("node:https").globalAgent,
     },
     // The SDK cannot retry a streamed upload or a cut download, so `limitOperations` retries all.
     maxAttempts: 1,

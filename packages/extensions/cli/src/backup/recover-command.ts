@@ -35,7 +35,6 @@ interface RecoverOptions {
 export function addRecoverCommand(program: Command): void {
   program
     .command("recover")
-    .description("Rebuild a cluster from one node after losing the quorum")
     .addOption(createNodeConfigOption("a stopped survivor (default: the OCTOPII_* variables)"))
     .option("--yes", "perform the recovery (default: only inspect the node's data)")
     .option("--ignore-backup", "do not compare the node with its continuous backup")

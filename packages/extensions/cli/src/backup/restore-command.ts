@@ -26,7 +26,6 @@ const revocationWarning =
 
 export function addRestoreCommand(program: Command): void {
   addMomentOptions(program.command("restore"))
-    .description("Create a member of a new cluster from a backup")
     .argument("<backup>", "a file, or the directory or bucket of a continuous backup")
     .addOption(createNodeConfigOption("the new node (default: the OCTOPII_* variables)"))
     .option("--json", "print the result as JSON")

@@ -23,9 +23,9 @@ import {
 } from "../command/argument-parsers.ts";
 import { toAction } from "../command/command.ts";
 import { fileFields, findCertificateFiles, hasCertificate } from "../config/certificate-config.ts";
-import { anyConfigFields, storeFields } from "../config/client-config.ts";
+import { storeFields } from "../config/client-config.ts";
 import { ConfigFile } from "../config/config-file.ts";
-import { readNodeVariables } from "../config/node-config.ts";
+import { anyConfigFields, readNodeVariables } from "../config/node-config.ts";
 import { createSecretOption, findSecretSource, hasSecret } from "../config/secret-config.ts";
 import { getKeyPairPaths, type KeyPairPaths } from "../dev/layout.ts";
 import { inputError, usageError, withUsageErrors } from "../errors.ts";
@@ -72,7 +72,6 @@ interface IssueOptions {
 export function addCertsCommand(program: Command): void {
   const certs = program
     .command("certs")
-    .description("Create, rotate, revoke and inspect certificates")
     .option("--json", "print the result as JSON")
     .addHelpText("after", help);
   const addSubcommand = (name: string, defaultDays: number | string): Command =>

@@ -1,8 +1,9 @@
-import { getErrorCode, getErrorMessage } from "@octopii/common";
-import { CoreError, isCoreError, isRejection } from "@octopii/core";
+import { getErrorMessage } from "@octopii/common";
+import { CoreError, isCoreError } from "@octopii/core";
 import { RetryState } from "@octopii/core/internal";
 import { isStoreError, StoreError } from "@octopii/store";
 import { CliError } from "../errors.ts";
+import { isTimeoutOrUnavailable } from "./is-timeout-or-unavailable.ts";
 
 /** The default timeout of a command. Long enough to include an election. */
 export const defaultTimeoutMs = 10_000;
@@ -146,14 +147,6 @@ export async function runChange<Value>(
         )
       : error;
   }
-}
-
-/** Whether the error means that the cluster did not respond. */
-export function isTimeoutOrUnavailable(error: unknown): boolean {
-  // The application chooses a rejection's code, so that code says nothing about the cluster.
-  if (isRejection(error)) return false;
-  const code = getErrorCode(error);
-  return code === "OCTOPII_TIMEOUT" || code === "OCTOPII_UNAVAILABLE";
 }
 
 /** Whether the request that failed with this error may have been applied. */

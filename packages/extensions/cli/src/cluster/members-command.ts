@@ -153,9 +153,7 @@ const move = (id: number, address: string): MembershipChange => ({
 });
 
 export function addMembersCommand(program: Command): void {
-  const members = addClusterOptions(program.command("members"))
-    .description("List and change the members of a cluster")
-    .addHelpText("after", help);
+  const members = addClusterOptions(program.command("members")).addHelpText("after", help);
   members
     .command("list")
     .description("List the members, as the leader sees them (default)")

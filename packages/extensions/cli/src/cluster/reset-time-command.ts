@@ -18,7 +18,6 @@ invalid input.`;
 
 export function addResetTimeCommand(program: Command): void {
   addClusterOptions(program.command("reset-time"))
-    .description("Set the store's time back to the clocks of the voters")
     .addHelpText("after", help)
     .action(toActionWith(withCluster, resetTime));
 }

@@ -26,7 +26,6 @@ const skipTimeoutMs = 60_000;
 
 export function addSkipCommand(program: Command): void {
   addClusterOptions(program.command("skip"), skipTimeoutMs)
-    .description("Skip a log entry at which all state machines have halted")
     .argument("<index>", 'index of the entry, as shown by "octopii status"', integerParser(1))
     .addHelpText("after", help)
     .action(toActionWith(withCluster, skip));

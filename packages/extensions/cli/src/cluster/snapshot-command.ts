@@ -30,7 +30,6 @@ interface SnapshotResult {
 export function addSnapshotCommand(program: Command): void {
   const collectIds = (text: string, ids: number[] = []): number[] => [...ids, parseNodeId(text)];
   addClusterOptions(program.command("snapshot"), snapshotTimeoutMs)
-    .description("Take snapshots now and compact the logs")
     .argument("[ids...]", "nodes that take a snapshot (default: all)", collectIds)
     .addHelpText("after", help)
     .action(toActionWith(withCluster, takeSnapshots));

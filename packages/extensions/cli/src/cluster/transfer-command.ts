@@ -20,7 +20,6 @@ another node, or the outcome is unknown; 2 invalid input.`;
 
 export function addTransferCommand(program: Command): void {
   addClusterOptions(program.command("transfer"))
-    .description("Transfer leadership to another node")
     .argument("<id>", "the new leader, which must be a voter", parseNodeId)
     .addHelpText("after", help)
     .action(toActionWith(withCluster, transfer));

@@ -1,3 +1,6 @@
+// Commands such as `status` need only core's client, and start faster without the rest. This file
+// therefore imports the store and the node's configuration on demand.
+
 import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import {
@@ -8,16 +11,13 @@ import {
   selectCertificateFiles,
 } from "@octopii/certificates";
 import { getErrorMessage, integer, objectOrEmpty } from "@octopii/common";
-import { coordinationStore } from "@octopii/coordination";
-import { type Client, type ClientOptions, createClient } from "@octopii/core";
-import type { ClientDependencies } from "@octopii/core/client";
-import { connect as connectToStore } from "@octopii/store";
 import {
-  type AdminClient,
-  connectAdmin,
-  createOwnerTransport,
-  readOwnerFile,
-} from "@octopii/store/admin";
+  type Client,
+  type ClientDependencies,
+  type ClientOptions,
+  createClient,
+} from "@octopii/core/client";
+import type { AdminClient } from "@octopii/store/admin";
 import { isDirectoryLocked } from "@octopii/system";
 import { type Command, Option } from "commander";
 import type { CoordinationClient } from "../client/coordination-client.ts";
@@ -25,7 +25,6 @@ import { parseNodeAddresses, parsePath } from "../command/argument-parsers.ts";
 import { failedError, usageError } from "../errors.ts";
 import { fileFields, hasCertificate, readCredentials } from "./certificate-config.ts";
 import { ConfigFile, describeFileError } from "./config-file.ts";
-import { nodeConfigFields, readNodeVariables } from "./node-config.ts";
 import {
   createSecretOption,
   findSecretSource,
@@ -102,7 +101,7 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
     throw usageError("--directory cannot be combined with --addresses or --certificates");
   if (!dev && !directory && !certificates) {
     const named = source === "default" ? undefined : openClientConfig(config, flagAdvice);
-    const withSecret = selectSecretConfig(named, flags.secretFile);
+    const withSecret = await selectSecretConfig(named, flags.secretFile);
     if (withSecret) return readSecretConfig(withSecret, flags);
     if (named)
       return { ...(await readClientFields(named, transport)), ...(addresses && { addresses }) };
@@ -127,13 +126,6 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
 /** The options that the variables of an application's member may also set. */
 export const storeFields: readonly string[] = ["timers", "worker"];
 
-/** The fields of a configuration that may be a node's or a client's. */
-export const anyConfigFields: readonly string[] = [
-  ...nodeConfigFields,
-  "addresses",
-  "connectTimeoutMs",
-];
-
 /**
  * Returns the configuration from which a command runs with the secret, or undefined if it does not.
  * A file with its own certificate keeps it, so that a variable never makes a read-only client an
@@ -141,14 +133,15 @@ export const anyConfigFields: readonly string[] = [
  * @param named - The file of `--config`, a client's or a member's. Default: the member's variables.
  * @param secretFile - The value of `--secret-file`.
  */
-export function selectSecretConfig(
+export async function selectSecretConfig(
   named: ConfigFile | undefined,
   secretFile?: string,
-): ConfigFile | undefined {
+): Promise<ConfigFile | undefined> {
   const isGiven = findSecretSource(secretFile, process.env) !== undefined;
   const file = named ?? new ConfigFile(process.env.OCTOPII_CONFIG?.trim() || undefined);
   const hasOwnSecret = hasSecret(file) || secretFile !== undefined;
   if (!hasOwnSecret && (!isGiven || hasCertificate(file))) return undefined;
+  const { anyConfigFields, readNodeVariables } = await import("./node-config.ts");
   file.rejectUnknown(anyConfigFields);
   // The variables may describe another cluster than a file that is complete.
   const isComplete = hasOwnSecret && findAddresses(file).length > 0;
@@ -197,6 +190,7 @@ async function findProjectNode(): Promise<string | undefined> {
 }
 
 async function readDirectoryConfig(directory: string): Promise<ClientConfig> {
+  const { readOwnerFile } = await import("@octopii/store/admin");
   const { isSingleNode, credentials } = await readOwnerFile(directory).catch((error: unknown) => {
     throw usageError(
       `Cannot find the node of ${directory}: ${getErrorMessage(error)}. Start the application and run this command as its user, or pass --config`,
@@ -312,25 +306,32 @@ export const connect = (config: ClientConfig, requestTimeoutMs?: number): Promis
   connectWith(createClient, config, requestTimeoutMs);
 
 /** Creates a client for the store of `octopii node`. The caller must close it. */
-export const connectStore = (config: ClientConfig): Promise<CoordinationClient> =>
-  connectWith(
-    (options, dependencies) =>
-      connectToStore({ ...options, name: coordinationStore.name }, dependencies),
+export async function connectStore(config: ClientConfig): Promise<CoordinationClient> {
+  const store = await import("@octopii/store");
+  const { name } = (await import("@octopii/coordination")).coordinationStore;
+  return connectWith(
+    (options, dependencies) => store.connect({ ...options, name }, dependencies),
     config,
   );
+}
 
 /** Creates a client for the locks of a store of any name and version. The caller must close it. */
-export const connectLocks = (config: ClientConfig): Promise<CoordinationClient> =>
-  connectWith(
-    (options, dependencies) => connectToStore({ ...options, version: "any" }, dependencies),
+export async function connectLocks(config: ClientConfig): Promise<CoordinationClient> {
+  const store = await import("@octopii/store");
+  return connectWith(
+    (options, dependencies) => store.connect({ ...options, version: "any" }, dependencies),
     config,
   );
+}
 
 /** Creates a client for any store. The caller must close it. */
-export const connectAdminClient = (
+export async function connectAdminClient(
   config: ClientConfig,
   requestTimeoutMs?: number,
-): Promise<AdminClient> => connectWith(connectAdmin, config, requestTimeoutMs);
+): Promise<AdminClient> {
+  const { connectAdmin } = await import("@octopii/store/admin");
+  return connectWith(connectAdmin, config, requestTimeoutMs);
+}
 
 async function connectWith<Connection>(
   create: (options: ClientOptions, dependencies: ClientDependencies) => Connection,
@@ -346,6 +347,6 @@ async function connectWith<Connection>(
   const transport =
     directory === undefined
       ? await createClusterTransport(config, { idleTimeoutMs })
-      : createOwnerTransport({ directory });
+      : (await import("@octopii/store/admin")).createOwnerTransport({ directory });
   return create(options, { transport });
 }

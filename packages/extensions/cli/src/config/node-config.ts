@@ -33,6 +33,13 @@ export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...ownFi
   (name) => name !== "credentials",
 );
 
+/** The fields of a configuration that may be a node's or a client's. */
+export const anyConfigFields: readonly string[] = [
+  ...nodeConfigFields,
+  "addresses",
+  "connectTimeoutMs",
+];
+
 /** Creates the `--config` of a command that runs a node, or works on a stopped one's files. */
 export const createNodeConfigOption = (description: string): Option =>
   new Option("--config <file>", description).env("OCTOPII_CONFIG");

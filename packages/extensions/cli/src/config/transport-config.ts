@@ -4,7 +4,7 @@ import {
   withCertificateReload,
 } from "@octopii/certificates";
 import { OptionValidator } from "@octopii/common";
-import { createTransport } from "@octopii/core";
+import { createTransport } from "@octopii/core/client";
 import type { TransportOptions } from "@octopii/core/internal";
 import type { RotatingTransport, TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
 import type { ConfigFile } from "./config-file.ts";

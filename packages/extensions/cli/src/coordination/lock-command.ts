@@ -43,7 +43,6 @@ interface LockOptions {
 
 export function addLockCommand(program: Command): void {
   addClientOptions(program.command("lock"))
-    .description("Run a command while holding a cluster-wide lock")
     .usage("[options] <name> -- <command...>")
     .argument("<name>", "name of the lock")
     .argument("<command...>", "the command and its arguments")

@@ -4,7 +4,7 @@ import type { Client } from "@octopii/core";
 import { createDashboardHandler, type MemberReport } from "@octopii/http";
 import type { AdminClient } from "@octopii/store/admin";
 import type { Command } from "commander";
-import { isTimeoutOrUnavailable } from "../client/requests.ts";
+import { isTimeoutOrUnavailable } from "../client/is-timeout-or-unavailable.ts";
 import { parseHttpAddress } from "../command/argument-parsers.ts";
 import { type Invocation, toAction } from "../command/command.ts";
 import { runUntilInterrupted } from "../command/interruption.ts";
@@ -36,7 +36,6 @@ const statusTimeoutMs = 1_000;
 
 export function addDashboardCommand(program: Command): void {
   addClientOptions(program.command("dashboard"))
-    .description("Browse a cluster and its data in a web browser")
     .option(
       "--http <address>",
       "PORT or HOST:PORT on loopback (default: 7700, or a free port)",

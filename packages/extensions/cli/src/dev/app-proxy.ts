@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { type IncomingMessage, request, type ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { connect, type Socket } from "node:net";
 import { type Duplex, pipeline } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -108,6 +108,7 @@ async function forward(
     const socket = await connectToNode();
     if (response.destroyed) return void socket.destroy();
     response.once("close", () => socket.destroy());
+    const { request } = process.getBuiltinModule("node:http");
     const outgoing = request({ method, path, headers, createConnection: () => socket });
     try {
       // `outgoing` also emits errors after the response has begun. Ignore those here, so that they

@@ -34,9 +34,7 @@ interface ReplaceOptions {
 }
 
 export function addFilesCommand(program: Command): void {
-  const files = addClusterOptions(program.command("files"))
-    .description("Store and read the replicated files of a cluster")
-    .addHelpText("after", help);
+  const files = addClusterOptions(program.command("files")).addHelpText("after", help);
   files
     .command("put <name> <path>")
     .description("Store a file durably on a majority of the nodes")

@@ -109,9 +109,7 @@ interface ListOptions {
 }
 
 export function addJobsCommand(program: Command): void {
-  const jobs = addClusterOptions(program.command("jobs"))
-    .description("Inspect, retry, cancel and pause jobs")
-    .addHelpText("after", help);
+  const jobs = addClusterOptions(program.command("jobs")).addHelpText("after", help);
   const showStatus = toActionWith(withAdmin, printStatus);
   jobs
     .command("status")

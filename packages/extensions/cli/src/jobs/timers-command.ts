@@ -73,9 +73,7 @@ interface ListOptions {
 }
 
 export function addTimersCommand(program: Command): void {
-  const timers = addClusterOptions(program.command("timers"))
-    .description("Inspect, run, cancel and pause timers")
-    .addHelpText("after", help);
+  const timers = addClusterOptions(program.command("timers")).addHelpText("after", help);
   const showStatus = toActionWith(withAdmin, printStatus);
   timers
     .command("status")

@@ -3,13 +3,13 @@ import { getErrorMessage, hasTransportCode, integer } from "@octopii/common";
 import type { Connection, Transport } from "@octopii/interfaces";
 import { readCredentials } from "../config/certificate-config.ts";
 import {
-  anyConfigFields,
   defaultClientConfigPath,
   openClientConfig,
   readClusterName,
   selectSecretConfig,
 } from "../config/client-config.ts";
 import type { ConfigFile } from "../config/config-file.ts";
+import { anyConfigFields } from "../config/node-config.ts";
 import { issueAdminCredentials, loadConfiguredSecret } from "../config/secret-config.ts";
 import type { TransportChoice } from "../config/select-transport.ts";
 import { createClusterTransport, readTransportConfig } from "../config/transport-config.ts";
@@ -30,7 +30,7 @@ export async function openTransport(
   { mustListen = false }: { readonly mustListen?: boolean } = {},
 ): Promise<Transport> {
   const named = path === undefined ? undefined : openClientConfig(path);
-  const withSecret = selectSecretConfig(named);
+  const withSecret = await selectSecretConfig(named);
   if (withSecret) return openWithSecret(withSecret, override, mustListen);
   const file = named ?? openClientConfig(defaultClientConfigPath);
   file.rejectUnknown(anyConfigFields);

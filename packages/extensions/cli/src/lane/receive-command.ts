@@ -70,7 +70,6 @@ interface ReceiveOptions {
 export function addReceiveCommand(program: Command): void {
   program
     .command("receive")
-    .description("Receive files into a directory")
     .requiredOption("--config <file>", "configuration with the receiver's credentials")
     .requiredOption("--listen <address>", "host:port to listen on; port 0 picks a free port")
     .option("--directory <dir>", "where to store files; created if missing", ".")

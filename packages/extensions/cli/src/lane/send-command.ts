@@ -60,7 +60,6 @@ interface SendOptions {
 export function addSendCommand(program: Command): void {
   program
     .command("send <files...>")
-    .description("Send files or directories to a receiver")
     .requiredOption("--to <address>", 'host:port of "octopii receive"')
     .option("--name <name>", "file name at the receiver; for a single file only")
     .option("--max-bytes-per-second <n>", "rate limit (default: none)", integerParser(1))

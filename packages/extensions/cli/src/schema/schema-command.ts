@@ -30,7 +30,7 @@ interface CheckFlags {
 }
 
 export function addSchemaCommand(program: Command): void {
-  const schema = program.command("schema").description("Check a definition before deploying it");
+  const schema = program.command("schema");
   addClusterOptions(schema.command("check"))
     .description("Report what deploying a definition would do, and change nothing")
     .argument("<module>", "TypeScript or JavaScript that exports the definition", parsePath)

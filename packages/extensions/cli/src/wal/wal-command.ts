@@ -58,7 +58,6 @@ const subcommands = [
 export function addWalCommand(program: Command): void {
   const wal = program
     .command("wal")
-    .description("Inspect and repair a write-ahead log")
     .option("--json", "print JSON; for dump, one object per line")
     .addHelpText("after", help);
   for (const { name, description, action } of subcommands) {

@@ -1,4 +1,4 @@
-import { createServer, type RequestListener, type Server } from "node:http";
+import type { RequestListener, Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { admitConnection } from "./admit-connection.ts";
@@ -23,6 +23,8 @@ interface HttpServerLimits {
 
 /** Creates a server that paces its input, and allows one request at a time on each connection. */
 export function createHttpServer(handler: RequestListener, limits: HttpServerLimits): Server {
+  // An import of node:http reads its lazy export `WebSocket`, which loads undici.
+  const { createServer } = process.getBuiltinModule("node:http");
   const open = new Set<Duplex>();
   const busy = new WeakSet<Duplex>();
   const pacer = new InputPacer(limits.sliceBytes);
