@@ -142,6 +142,20 @@ describe.each([2, 500])("a migration of %i rows", (length) => {
     ["stores undefined at state.0.label", edit((row) => (row.label = `${row.credit} credits`))],
     ['reads "isActive"', (all) => new Map([...all].filter(([, row]) => row.isActive))],
     ["stores undefined at state.0.points", rebuild((row) => ({ ...row, points: row.credit }))],
+    [
+      'drops "credits", and adds "points"',
+      rebuild((row) => {
+        const { credits: _, ...copy } = { ...row };
+        return { ...copy, points: copy.credit };
+      }),
+    ],
+    [
+      'drops "credits", and adds "label"',
+      rebuild((row) => {
+        const { credits: _, ...copy } = cloneState(row);
+        return { ...copy, label: `${copy.credit} credits` };
+      }),
+    ],
     ["stores NaN at state.0.cents", edit((row) => (row.cents = row.dollars * 100))],
     ["stores NaN at state.0.total", edit((row) => (row.total = row.credits + row.bonus))],
     ["stores NaN at state.NaN", (all) => void all.set(Number(all.get(0).tags[0]), {})],
@@ -169,6 +183,13 @@ describe.each([2, 500])("a migration of %i rows", (length) => {
       "lists the keys before it converts the last",
       edit((row) => {
         if (Object.keys(row).length > 0 && !row.isExempt) row.ratio = String(row.ratio);
+      }),
+    ],
+    [
+      "converts a field in a copy, and renames one that no row has",
+      rebuild((row) => {
+        const { credits, comment, ...copy } = { ...row };
+        return { ...copy, cents: credits * 100, note: comment };
       }),
     ],
     ["moves a stored NaN", rebuild(({ ratio }) => ({ share: ratio }))],
@@ -224,6 +245,12 @@ describe("a migration that looks up IDs in an object", () => {
 });
 
 const users = { admin: { role: "admin" }, bob: { role: "guest" } };
+it("accepts a declared field that is undefined beside a dropped one", async () => {
+  const step: Migration = () => ({ settings: { theme: undefined } });
+  const initial = { settings: { theme: undefined } };
+  expect(await migrate({ settings: { color: "red" } }, initial, step)).toEqual(initial);
+});
+
 const withoutPrototype = (value: object): object => Object.assign(Object.create(null), value);
 const manyUsers = Object.fromEntries(Array.from({ length: 2_000 }, (_, id) => [`u${id}`, {}]));
 

@@ -10,5 +10,6 @@ export async function decodeTypedState(
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<{ state: object | null; version: number; fields: ReadonlyMap<string, unknown> }> {
   const { root } = await decodeSnapshot(chunks);
-  return { state: cloneState(root.state), ...root.schema };
+  const { version, fields } = root.schema;
+  return { state: cloneState(root.state), version, fields };
 }

@@ -1,4 +1,4 @@
-import { isObject } from "@octopii/common";
+import { FieldCensus, isObject, showsUndefined } from "@octopii/common";
 import {
   absent,
   type Delta,
@@ -9,6 +9,7 @@ import {
   isCollection,
   isRecordKind,
 } from "@octopii/typed-state";
+import type { Fields } from "./stored-format.ts";
 
 /** Promises, `JSON.stringify` and helpers such as those of lodash test any object for these. */
 const isProbe = (name: string): boolean =>
@@ -45,10 +46,6 @@ const formatPath = ({ path, key }: Child): string => [...path, key].map(String).
 const contains = (delta: Delta, matches: (value: unknown) => boolean): boolean =>
   Array.isArray(delta) ? delta.some((part) => contains(part, matches)) : matches(delta);
 
-/** A template literal turns a missing property into that word. */
-const showsUndefined = (value: unknown): boolean =>
-  value === undefined || (typeof value === "string" && value.includes("undefined"));
-
 function listNames(stored: object): string[] {
   const names: string[] = [];
   forEachChild(stored, (_value, key) => names.push(key as string));
@@ -64,6 +61,7 @@ const summarize = (value: unknown): unknown => (isObject(value) ? hashState(valu
  *
  * A missing property alone proves nothing, because it may be optional. The audit therefore also
  * requires a loss: a value beside it that is gone without being read, or a stored `undefined`.
+ * It cannot see the reads of a copy, so it also checks the result with a {@link FieldCensus}.
  */
 export class MigrationAudit {
   /** The names that some object had when they were read. */
@@ -109,8 +107,16 @@ export class MigrationAudit {
     }
   }
 
-  /** Returns what the migration from `before` to `after` did wrong, and the remedy; or null. */
-  findProblem(before: object, after: object, delta: Delta): string | null {
+  /**
+   * Returns what the migration from `before` to `after` did wrong, and the remedy; or null.
+   * @param declared - The fields of the definition that stored the state, and of the new one.
+   */
+  findProblem(
+    before: object,
+    after: object,
+    delta: Delta,
+    declared: readonly Fields[],
+  ): string | null {
     const findLoss = () =>
       this.#findUnreadLoss(before, after) ?? this.#findUndefined(before, after, delta);
     let loss = findLoss();
@@ -119,9 +125,15 @@ export class MigrationAudit {
       const name = JSON.stringify(loss.name.slice(0, 64));
       return `reads ${name} only from objects that lack it, and ${loss.effect}. Correct the name. If the property is optional, test for it first: ${name} in row ? row[${name}] : fallback.`;
     }
-    const path = findNewNaN(before, after, delta);
-    if (path === null) return null;
-    return `stores NaN at ${path}. Correct the names that it reads, and give an optional number a default with ??.`;
+    // The rest visits the whole state, which a migration that only moves a large map must not pay.
+    if (!contains(delta, (value) => Number.isNaN(value) || showsUndefined(value))) return null;
+    const hasTables = declared.some(({ size }) => size > 0);
+    const problem = takeCensus(after, hasTables).findProblem(takeCensus(before, hasTables), {
+      // `checkMigratedFields` compares a declared field with its initial value.
+      mayBeBlank: (_key, name) => declared.some((fields) => declares(fields, name)),
+      wasRead: (name) => this.#used.has(name),
+    });
+    return problem?.message ?? null;
   }
 
   /**
@@ -195,9 +207,22 @@ export class MigrationAudit {
   }
 }
 
-function findNewNaN(before: object, after: object, delta: Delta): string | null {
-  if (!contains(delta, Number.isNaN)) return null;
-  return findIncrease(before, after, ({ key, value }) => Number.isNaN(value) || Number.isNaN(key));
+const declares = (fields: Fields, name: string): boolean =>
+  fields.has(name) || fields.values().some((children) => declares(children, name));
+
+/** @param hasTables - Whether each property of the state counts as a table, instead of a row. */
+function takeCensus(state: object, hasTables: boolean): FieldCensus {
+  const census = new FieldCensus();
+  const isSplit = hasTables && isRecordKind(getKind(state));
+  forEachChange(state, absent, (child) => {
+    const { parent, key, value, path } = child;
+    const table = isSplit ? String(path[1] ?? key) : "";
+    const isField = isRecordKind(getKind(parent)) && !(isSplit && parent === state);
+    const getPath = () => formatPath(child);
+    census.add(table, isField ? (key as string) : null, value, getPath);
+    if (Number.isNaN(key)) census.add(table, null, key, getPath);
+  });
+  return census;
 }
 
 /**
