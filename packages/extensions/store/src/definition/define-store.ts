@@ -301,6 +301,8 @@ export function defineStore(options: object): StoreDefinition {
       throw invalid(`migrations.${key} must be for a version from 2 to version (${version})`);
     checkSynchronous(`migrations.${key}`, migration);
   }
+  for (const [tableName, table] of Object.entries(module.tables))
+    if (table.schema) Reflect.set(module.tables, tableName, { ...table, release });
   return {
     ...module,
     name,

@@ -32,6 +32,8 @@ export interface TableDefinition<Value = unknown, K extends Key = Key, Indexes =
    * operators cannot edit it.
    */
   readonly isSystem?: boolean;
+  /** The `release` of the store that has the table, if it has a schema. `defineStore` sets it. */
+  readonly release?: number | undefined;
   /** Carries the types. It does not exist at run time. */
   readonly types?: { readonly value: Value; readonly key: K; readonly indexes: Indexes };
 }

@@ -99,8 +99,8 @@ function scanRows(
   budget: StepBudget,
   tables: Tables,
 ): boolean {
-  const schema = tables[table]?.schema;
-  const mayFill = schema !== undefined && mayLackDefaults(tx, table, schema);
+  const { schema, release } = tables[table] ?? {};
+  const mayFill = schema !== undefined && mayLackDefaults(tx, { table, schema, release });
   const progressKey = getProgressKey(index.id);
   const [start, end] = getPrefixRange(table);
   const before = readValue<BuildProgress>(tx.reader, progressKey);

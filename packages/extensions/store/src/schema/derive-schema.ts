@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { NodeId } from "@octopii/interfaces";
 import { getPrefixRange } from "../data/encoding/keys.ts";
 import { type Catalog, findIndex, isSameIndex, type StoredTable } from "../data/machine/catalog.ts";
-import { hashRowSchema, isOpaque } from "../data/tables/hash-schema.ts";
+import { hashRowSchema } from "../data/tables/hash-schema.ts";
 import { addTable, type RowAccess } from "../data/tables/row-access.ts";
 import type { Tables } from "../definition/context.ts";
 import type { IndexDefinition } from "../definition/define-table.ts";
@@ -113,8 +113,12 @@ export function applyIndexes(catalog: Catalog, schema: DerivedSchema): void {
     for (const { isCurrent, declaredBy, ...index } of indexes) {
       const stored = findIndex(catalog, name, index);
       if (stored !== undefined) Object.assign(stored, index);
-      else if (isCurrent)
-        addTable(catalog, name).indexes.push({ ...index, id: catalog.nextId++, state: "building" });
+      else if (isCurrent) {
+        const table = addTable(catalog, name);
+        table.indexes.push({ ...index, id: catalog.nextId++, state: "building" });
+        // Only a pass finds out whether a rejected row lacks a value that this index needs.
+        if (table.backfill?.invalidRows) removeBackfill(catalog, table);
+      }
     }
 }
 
@@ -128,7 +132,7 @@ export function applyBackfills(
   catalog: Catalog,
   schema: DerivedSchema,
   access: RowAccess,
-  { tables, version, release }: StoreDefinition,
+  { tables, release }: StoreDefinition,
 ): void {
   const known = new Set(catalog.tables.keys());
   for (const [name, own] of Object.entries(tables)) if (own.schema) addTable(catalog, name);
@@ -138,16 +142,20 @@ export function applyBackfills(
       removeBackfill(catalog, table);
       continue;
     }
-    // A migration may write rows without the schema, so each version needs a pass of its own.
-    const fields = [own.schema ? hashRowSchema(own.schema) : "no schema", `version ${version}`];
-    if (own.schema && isOpaque(own.schema)) fields.push(`release ${release}`);
+    const fields = [own.schema ? hashRowSchema(own.schema, release) : "no schema"];
     const isPartial = (schema.get(name)?.schemas.size ?? 0) > 1;
     const { backfill } = table;
-    if (isDeepStrictEqual(fields, backfill?.fields) && (isPartial || !backfill?.isPartial))
-      continue;
+    const isSame = isDeepStrictEqual(fields, backfill?.fields);
+    if (isSame && (isPartial || !backfill?.isPartial)) continue;
+    const hasEntries = isSame && backfill?.skippedRows === 0;
     removeBackfill(catalog, table);
     if (!isEmpty(access, name))
-      table.backfill = { id: catalog.nextId++, fields, ...(isPartial && { isPartial }) };
+      table.backfill = {
+        id: catalog.nextId++,
+        fields,
+        ...(isPartial && { isPartial }),
+        ...(hasEntries && { hasEntries }),
+      };
     else {
       table.backfill = { id: 0, fields, skippedRows: 0 };
       delete table.needsTtl;

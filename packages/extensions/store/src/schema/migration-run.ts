@@ -8,6 +8,7 @@ import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executo
 import type { Transaction } from "../execution/executor/transaction.ts";
 import { deriveSchema, removeUndeclared } from "./derive-schema.ts";
 import { readManifests } from "./manifest.ts";
+import { type StepSettings, StepTables } from "./step-tables.ts";
 import type { StoreParts } from "./store-parts.ts";
 
 /**
@@ -15,6 +16,10 @@ import type { StoreParts } from "./store-parts.ts";
  * repeats are allowed, because a migration may process the same rows in several phases.
  */
 const maxRepeatedSteps = 16;
+/** The most new fields that a migration's progress lists. Beyond it, their names are data. */
+const maxAddedFields = 100;
+/** How much the steps that run ahead may write before it is dropped from memory. */
+const maxReadAheadBytes = 16 * 1024 * 1024;
 const attemptName = "migration";
 
 /** The state for detecting an endless migration. It is stored, so that it survives a failover. */
@@ -30,6 +35,11 @@ interface Progress {
   readonly rows: string;
   /** The number of consecutive steps that had this same `rows` hash. */
   readonly repeats: number;
+  /**
+   * Hashes of the new fields that have a value in some row. Absent if they are too many, or if
+   * 84603be8 has run a step. Any field may then have one.
+   */
+  readonly addedFields?: readonly string[] | undefined;
 }
 
 /** The table has one row, whose key is the empty string. */
@@ -47,6 +57,12 @@ class StepTimeoutError extends Error {
   }
 }
 
+/** The result of one run of a step. */
+interface Step {
+  readonly next: unknown;
+  readonly tables: StepTables;
+}
+
 type Parts = Pick<StoreParts, "definition" | "handlers" | "clock">;
 
 /** Runs the steps of one migration on one leader, and fails those that would repeat without end. */
@@ -55,6 +71,9 @@ export class MigrationRun {
   readonly #parts: Parts;
   readonly #migration: Migration;
   readonly #interruptions: number;
+  readonly #settings: StepSettings;
+  /** For the key of each field with a default, whether the migration itself introduces it. */
+  readonly #isIntroduced = new Map<string, boolean>();
   #limitMs = 0;
   #deadline = 0;
 
@@ -67,6 +86,8 @@ export class MigrationRun {
     this.version = version;
     this.#parts = parts;
     this.#migration = migration;
+    const { tables, version: lastVersion } = parts.definition;
+    this.#settings = { tables, isLast: version === lastVersion, completeIndexes: new Set() };
     this.#interruptions = beginAttempt(tx, attemptName, digest(`${version} ${migration}`));
   }
 
@@ -91,7 +112,9 @@ export class MigrationRun {
     // Drop the indexes that the new version lacks first, because they might reject migrated rows.
     const schema = deriveSchema(readManifests(tx), this.#parts.definition.version);
     updateCatalog(tx, (catalog) => removeUndeclared(catalog, schema));
-    const next = this.#run(tx, cursor);
+    const earlier = getProgress(tx).get("") ?? { addedFields: [] };
+    const { next, tables } = this.#run(tx, cursor);
+    this.#checkResult(tx, tables, next, earlier.addedFields);
     const progress = getProgress(tx).get("");
     // Look ahead at the earliest points where the migration can be stuck: after its first step,
     // before any has committed, and when a step first repeats the rows of the previous one.
@@ -99,15 +122,111 @@ export class MigrationRun {
     return next;
   }
 
-  #run(tx: Transaction, previous: unknown): unknown {
-    // Hash it first, because the step may modify its cursor and return it.
-    const previousHash = hashCursor(previous);
+  /** @throws if the step has stored a new NaN, or has replaced a field with an undefined one. */
+  #checkResult(
+    tx: Transaction,
+    tables: StepTables,
+    next: unknown,
+    earlier: readonly string[] | undefined,
+  ): void {
+    const known = new Set(earlier);
+    const mayBeBlank = (key: string): boolean => earlier === undefined || known.has(hashField(key));
+    for (;;) {
+      const { problem, added } = tables.check({ mayBeBlank });
+      if (problem === null) {
+        for (const key of added.slice(0, maxAddedFields + 1)) known.add(hashField(key));
+        break;
+      }
+      const { message, blankField } = problem;
+      if (blankField === undefined || !this.#findValue(tx, blankField, next))
+        throw new Error(`Migration ${this.version} ${message}`);
+      known.add(hashField(blankField));
+    }
+    const progress = getProgress(tx).get("");
+    if (progress !== undefined && earlier !== undefined && known.size <= maxAddedFields)
+      getProgress(tx).set("", { ...progress, addedFields: [...known] });
+  }
+
+  /**
+   * Runs the following steps without committing them, until one writes a value to a field. A field
+   * that is undefined in one page may be optional. Returns false if none does so in time.
+   */
+  #findValue(tx: Transaction, key: string, next: unknown): boolean {
+    const { maxBytes } = tx;
+    const savepoint = tx.writes.length;
+    // A step may rely on the writes of the last one, so they stay for as long as memory allows.
+    tx.maxBytes = Infinity;
+    try {
+      for (let cursor = next; cursor !== undefined && cursor !== null;) {
+        const step = this.#runWithDefaults(tx, cursor);
+        if (step.tables.hasValue(key)) return true;
+        if (hashCursor(step.next) === hashCursor(cursor)) break;
+        if (tx.bytes > maxReadAheadBytes) tx.rollBack(savepoint);
+        cursor = step.next;
+      }
+    } catch {
+      // The caller reports the undefined field, which is the likelier cause of this error.
+    } finally {
+      tx.rollBack(savepoint);
+      tx.maxBytes = maxBytes;
+    }
+    return false;
+  }
+
+  /**
+   * Runs a step on rows that have their defaults, except those of fields that it introduces.
+   *
+   * The default of a field that a row lacks has one of two origins. A skipped release may have
+   * added it, and the step then relies on it. Or it came with this migration, which recognizes the
+   * rows to convert by its absence, as in `row.cents ?? 100 * row.dollars`. The schema does not
+   * say which, so the step first runs without that default, to see whether it supplies the field.
+   */
+  #runWithDefaults(tx: Transaction, cursor: unknown): Step {
+    const savepoint = tx.writes.length;
+    const decisions = new Map(this.#isIntroduced);
+    const run = (probed?: string) => {
+      const hidden = new Set(decisions.keys().filter((key) => decisions.get(key)));
+      const tables = new StepTables(tx, this.#settings, probed ? hidden.add(probed) : hidden);
+      try {
+        // A step may modify its cursor.
+        const copy = cursor === undefined ? undefined : decodeValue(encodeValue(cursor));
+        return { tables, next: this.#runGuarded(tx, copy, tables) };
+      } catch (error) {
+        if (error instanceof StepTimeoutError || tx.isTorn) throw error;
+        return { tables, next: undefined, failure: { error } };
+      }
+    };
+    for (;;) {
+      const { tables, next, failure } = run();
+      const open = [...tables.lacking].filter(([key]) => !decisions.has(key));
+      if (open.length === 0) {
+        if (failure !== undefined) throw failure.error;
+        tables.finish();
+        return { tables, next };
+      }
+      for (const [key, table] of open) {
+        tx.rollBack(savepoint);
+        const probe = run(key).tables;
+        const isIntroduced = probe.introduces(key, table);
+        decisions.set(key, isIntroduced);
+        // A step that writes no row of the table shows nothing, so the next one runs twice again.
+        if (probe.listWrittenTables().has(table)) this.#isIntroduced.set(key, isIntroduced);
+      }
+      tx.rollBack(savepoint);
+    }
+  }
+
+  #run(tx: Transaction, previous: unknown): Step {
     const keys: string[] = [];
-    const cursor = tx.observe(
+    const step = tx.observe(
       // Ignore system tables. New timers and jobs have random keys, which would look like progress.
       (key) => key[0] !== "$" && keys.push(key),
-      () => this.#runGuarded(tx, previous),
+      () => this.#runWithDefaults(tx, previous),
     );
+    return { ...step, next: this.#recordProgress(tx, hashCursor(previous), step.next, keys) };
+  }
+
+  #recordProgress(tx: Transaction, previousHash: string, cursor: unknown, keys: string[]): unknown {
     if (cursor === undefined || cursor === null) return void getProgress(tx).delete("");
     const before = getProgress(tx).get("") ?? { steps: 0, cursors: [], rows: "", repeats: 0 };
     const cursorHash = hashCursor(cursor);
@@ -115,7 +234,7 @@ export class MigrationRun {
       throw new NoProgressError(
         `The step returned ${formatValue(cursor)}, which does not advance its cursor. Return nothing when the migration is done, and otherwise a new cursor, such as the last key or a count.`,
       );
-    const rows = digest(keys.join("\n"));
+    const rows = digest([...new Set(keys)].join("\n"));
     const repeats = keys.length > 0 && rows === before.rows ? before.repeats + 1 : 1;
     if (repeats >= maxRepeatedSteps)
       throw new NoProgressError(
@@ -129,12 +248,10 @@ export class MigrationRun {
   }
 
   /** Without the guard, a step that exits or hangs would stop its node and raise no alarm. */
-  #runGuarded(tx: Transaction, cursor: unknown): unknown {
-    const { definition, handlers, clock } = this.#parts;
+  #runGuarded(tx: Transaction, cursor: unknown, { bindings }: StepTables): unknown {
+    const { handlers, clock } = this.#parts;
     const subject = `Migration ${this.version}`;
-    // The table schemas describe only the newest version, so only its writes are validated.
-    const isLast = this.version === definition.version;
-    const run = () => handlers.runMigration(tx, subject, this.#migration, cursor, isLast);
+    const run = () => handlers.runMigration(tx, subject, this.#migration, cursor, bindings);
     const remainingMs = Math.max(0, Math.ceil(this.#deadline - clock.now()));
     const { refusedAccesses } = handlers.watchdog;
     try {
@@ -157,9 +274,9 @@ export class MigrationRun {
     let mayBeStuck = isRepeating();
     try {
       tx.attempt(() => {
-        let cursor = decodeValue(encodeValue(next));
+        let cursor = next;
         do {
-          cursor = this.#run(tx, cursor);
+          cursor = this.#run(tx, cursor).next;
           mayBeStuck = isRepeating();
         } while (mayBeStuck);
         throw rollBack;
@@ -184,5 +301,7 @@ export function createMigrationError(target: number, cause: unknown): StoreError
 }
 
 const digest = (data: string | Uint8Array): string => hash("sha256", data, "base64");
+
+const hashField = (key: string): string => digest(key).slice(0, 8);
 
 const hashCursor = (cursor: unknown): string => digest(encodeValue(cursor ?? null, "The cursor"));

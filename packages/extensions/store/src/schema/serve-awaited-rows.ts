@@ -19,8 +19,8 @@ export function serveAwaitedRows(parts: StoreParts, isLeading: () => boolean): v
   function fill(tx: Transaction, rowKeys: readonly string[]): void {
     for (const rowKey of rowKeys) {
       const table = getTableName(rowKey);
-      const schema = definition.tables[table]?.schema;
-      const stored = schema && getBackfill(tx, table, schema) && tx.reader.get(rowKey);
+      const { schema, release } = definition.tables[table] ?? {};
+      const stored = schema && getBackfill(tx, { table, schema, release }) && tx.reader.get(rowKey);
       if (stored) tryFillRow(tx, { table, rowKey, schema }, stored, true);
       if (tx.isLarge) return;
     }

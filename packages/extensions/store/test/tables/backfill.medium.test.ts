@@ -72,7 +72,10 @@ describe("a new default", () => {
     const rows = [{ name: "a", lines: [{}], foreign: "kept" }, { name: 7 }];
     const { deploy, logs } = await start(rows);
     const next = table(withRole.extend({ lines: z.array(z.object({ n: z.int().default(1) })) }));
-    const filled = [{ ...rows[0], role: "user", lines: [{ n: 1 }] }, rows[1]];
+    const filled = [
+      { ...rows[0], role: "user", lines: [{ n: 1 }] },
+      { name: 7, role: "user" },
+    ];
     expect(await deploy(next, 2, [1])).toEqual(filled);
     expect(await deploy(plain, 1, [1])).toEqual(rows);
     expect(await deploy(next, 2, [1, 2, 3])).toEqual(filled);
@@ -136,13 +139,13 @@ describe("a new default", () => {
     expect(await deploy(table(withRole), 2)).toEqual(Array(5).fill("user"));
   });
 
-  it("is hidden from a migration, which reads the old format", async () => {
+  it("is seen by a migration, as if an earlier release had written it", async () => {
     const { run, restart, elect } = await start(createRows(1));
     const migrate = ({ db }: { db: { users: Map<number, Row> } }) =>
       void db.users.set(0, { name: "a", role: db.users.get(0)?.role ?? "founder" });
     const next = define(table(withRole), 2, { version: 2, migrations: { 2: migrate } });
     for (const id of [1, 2, 3]) await restart(id, next);
-    expect(await run((await elect()).queries.get(0))).toMatchObject({ role: "founder" });
+    expect(await run((await elect()).queries.get(0))).toMatchObject({ role: "user" });
   });
 
   it("changes the hash of a schema whose field was optional", () => {
@@ -338,7 +341,7 @@ describe("an index on a new default", () => {
 
   it.each<[string, object, StandardSchema]>([
     ["have null", { role: null }, nullable],
-    ["are invalid", { name: 7 }, withRole],
+    ["are invalid", { name: 7, role: null }, withRole],
     [
       "get another default",
       { name: "b" },

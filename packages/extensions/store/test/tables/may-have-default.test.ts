@@ -2,14 +2,11 @@ import { type } from "arktype";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
+import { z as z3 } from "zod/v3";
 import { mayHaveDefault } from "../../src/data/tables/may-have-default.ts";
 import type { StandardSchema } from "../../src/index.ts";
 
 const fill = <Row extends object>(row: Row) => ({ role: "user", ...row });
-const assign = (row: { role?: unknown }) => {
-  row.role ??= "user";
-  return true;
-};
 const text = z.string().optional();
 const user = z.string().default("user");
 const zod = z.object({ role: text });
@@ -33,13 +30,14 @@ const filling: [name: string, schema: StandardSchema, field?: string, row?: obje
   ["a transform of the row", zod.transform(fill)],
   ["a transform that is piped", zod.transform(fill).pipe(zod as never)],
   ["overwrite", zod.overwrite(fill)],
-  ["a refinement that assigns", zod.refine(assign)],
   ["a variant of a union", z.union([z.object({ a: z.int() }), z.object({ role: user })])],
   ["an intersection", zod.and(z.object({ role: user }))],
   ["a lazy schema", z.lazy(() => z.object({ role: user }))],
   ["the default of a parent", z.object({ a: zod.default({ role: "user" }) }), "a.role"],
   ["catchall", z.object({}).catchall(z.object({ role: user })), "a.role", { a: {} }],
   ["an item", z.object({ a: z.array(z.object({ role: user })) }), "a[].role", { a: [{}] }],
+  ["Zod 3's default", z3.object({ role: z3.string().default("user") })],
+  ["Zod 3's transform", z3.object({}).transform(fill)],
   ["Valibot's default", valibotUser],
   ["fallback", v.object({ role: v.fallback(v.string(), "user") })],
   ["a second schema in a pipe", v.pipe(valibot, valibotUser)],
@@ -50,7 +48,6 @@ const filling: [name: string, schema: StandardSchema, field?: string, row?: obje
     "a[].role",
     { a: [{}] },
   ],
-  ["a check that assigns", v.pipe(valibot, v.check(assign as never))],
   ["ArkType's default", type({ role: "string = 'user'" })],
   ["a morph", ark.pipe(fill)],
   ["a morph with an output type", ark.pipe(fill, ark)],
@@ -71,6 +68,10 @@ describe("mayHaveDefault", () => {
     ["role", z.union([zod, z.looseObject({ at: z.date() })])],
     ["at", z.object({ at: z.date().optional() })],
     ["next.next.role", tree],
+    ["role", zod.refine(Boolean).superRefine(() => undefined)],
+    ["role", z3.object({ role: z3.string().nullish() }).refine(Boolean)],
+    ["role", v.pipe(valibot, v.check(Boolean))],
+    ["role", type({ "role?": "string", other: "string = 'user'" }).narrow(() => true)],
     ["a[].role", z.object({ a: z.array(zod).max(9).optional(), role: user })],
     ["lazy", v.object({ lazy: v.nullish(v.pipe(v.string(), v.trim())), default: valibotUser })],
     ["role", v.object({ role: v.optional(v.nullable(v.picklist(["default"])), null) })],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { TableBinding } from "../../src/data/tables/row-range.ts";
+import type { MigrationHooks, TableBinding } from "../../src/data/tables/row-range.ts";
 import { Overlay } from "../../src/execution/executor/overlay.ts";
 import { Transaction } from "../../src/execution/executor/transaction.ts";
 import { table } from "../../src/index.ts";
@@ -53,7 +53,12 @@ describe("set without ttlMs", () => {
   });
 
   it("keeps the expiry in a migration", () => {
-    const { rows } = open(500, 0, { ...table({ ttlMs: 900 }), isMigration: true });
+    const migration: MigrationHooks = {
+      read: () => undefined,
+      write: (_rowKey, value, write) => write(value),
+      checkLookup: () => undefined,
+    };
+    const { rows } = open(500, 0, { ...table({ ttlMs: 900 }), migration });
     rows.set("a", 1);
     expect(rows.getExpiry("a")).toBe(500);
   });

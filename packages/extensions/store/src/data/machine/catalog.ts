@@ -31,9 +31,11 @@ export interface StoredBackfill {
    * record because a leader of 7c2178c4 would not clear it, but deletes the record.
    */
   isBare?: true;
-  /** How many rows could not be written. Absent until the pass has ended. */
+  /** Set if a partial pass for the same code has left no index without a default. */
+  readonly hasEntries?: true;
+  /** How many rows could not get all their defaults. Absent until the pass has ended. */
   readonly skippedRows?: number;
-  /** How many rows the schema rejects. They get no defaults. */
+  /** How many rows the schema rejects. */
   readonly invalidRows?: number;
 }
 

@@ -1,5 +1,5 @@
-import { isDeepStrictEqual, types } from "node:util";
-import { forbidPromises, hasFields, isKept } from "@octopii/common";
+import { types } from "node:util";
+import { forbidPromises, hasFields, type Issue, isKept, type Path } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.ts";
 import { runSchema } from "../../definition/validate.ts";
@@ -9,8 +9,15 @@ import { decodeValue, encodeValue } from "../encoding/values.ts";
 import type { StoredBackfill } from "../machine/catalog.ts";
 import { hashRowSchema } from "./hash-schema.ts";
 import { getProgressKey } from "./index-entries.ts";
-import { isList, listStripped } from "./inspect-row.ts";
-import { addTable, type RowAccess, type RowTarget, updateCatalog } from "./row-access.ts";
+import { hasSameBytes, isList, listStripped } from "./inspect-row.ts";
+import { parseRejectedRow } from "./parse-rejected-row.ts";
+import {
+  addTable,
+  type RowAccess,
+  type RowTarget,
+  type TableTarget,
+  updateCatalog,
+} from "./row-access.ts";
 import { hasSameValues } from "./validate-row.ts";
 
 // A write stores the schema's output, so only a row that other code has written can lack a default.
@@ -23,9 +30,13 @@ import { hasSameValues } from "./validate-row.ts";
 export interface FilledRow {
   readonly row: unknown;
   readonly added: readonly AddedField[];
+  /** Undefined if the schema has rejected the row, and its library cannot tell the defaults. */
+  readonly output: unknown;
+  readonly isValid: boolean;
 }
 
-interface AddedField {
+export interface AddedField {
+  readonly path: Path;
   /** The row, or an object in it. */
   readonly parent: Record<string, unknown>;
   readonly name: string;
@@ -41,35 +52,37 @@ const volatile = Symbol("volatile");
 /** For each schema, the last default of each field's name, or `volatile`. */
 const knownDefaults = new WeakMap<StandardSchema, Map<string, unknown>>();
 
-let lastMatch: { fields: readonly string[]; schema: StandardSchema } | undefined;
-
 /** Returns a table's backfill, if it writes the defaults of this schema. */
 export function getBackfill(
   { catalog }: RowAccess,
-  table: string,
-  schema: StandardSchema,
+  { table, schema, release }: TableTarget,
 ): StoredBackfill | undefined {
   const backfill = catalog.tables.get(table)?.backfill;
-  return backfill?.fields[0] === hashRowSchema(schema) ? backfill : undefined;
+  return backfill?.fields[0] === hashRowSchema(schema, release) ? backfill : undefined;
 }
 
-/** Whether a valid row may lack a default of the schema. */
-export function mayLackDefaults(access: RowAccess, table: string, schema: StandardSchema): boolean {
-  const backfill = access.catalog.tables.get(table)?.backfill;
+let lastMatch: { fields: readonly string[]; target: TableTarget } | undefined;
+
+/** Whether a row may lack a default of the schema. */
+export function mayLackDefaults(access: RowAccess, target: TableTarget): boolean {
+  const backfill = access.catalog.tables.get(target.table)?.backfill;
   if (backfill?.skippedRows !== 0 || backfill.isPartial) return true;
   // Every read and write comes here, so avoid comparing the hashes each time.
-  if (backfill.fields === lastMatch?.fields && schema === lastMatch.schema) return false;
-  if (backfill.fields[0] !== hashRowSchema(schema)) return true;
-  lastMatch = { fields: backfill.fields, schema };
+  const last = backfill.fields === lastMatch?.fields ? lastMatch.target : undefined;
+  if (last?.schema === target.schema && last.release === target.release) return false;
+  if (getBackfill(access, target) === undefined) return true;
+  lastMatch = { fields: backfill.fields, target };
   return false;
 }
 
 /** Starts a table's backfill again, after a write that has bypassed the schema. */
 export function restartBackfill(access: RowAccess, table: string): void {
-  const { id, fields, isPartial, skippedRows } = access.catalog.tables.get(table)?.backfill ?? {};
+  const { id, fields, isPartial, hasEntries, skippedRows } =
+    access.catalog.tables.get(table)?.backfill ?? {};
   if (id === undefined || fields === undefined) return;
-  if (skippedRows !== undefined)
+  if (skippedRows !== undefined || hasEntries)
     updateCatalog(access, (catalog) => {
+      if (skippedRows === undefined) catalog.dropped.push(id);
       addTable(catalog, table).backfill = {
         id: catalog.nextId++,
         fields,
@@ -79,32 +92,32 @@ export function restartBackfill(access: RowAccess, table: string): void {
   else if (access.reader.get(getProgressKey(id), true)) access.write(getProgressKey(id), undefined);
 }
 
-/** Decodes a row and adds its missing defaults. Returns null if the schema rejects the row. */
+/** Decodes a row and adds its missing defaults, also if the schema rejects it. */
 export function fillDefaults(
   schema: StandardSchema,
   structures: Structures,
   stored: Uint8Array,
-): FilledRow | null {
+): FilledRow {
   const row = structures.decode(stored);
   // The schema gets a copy of its own, because it may change its argument.
-  const list = () => listMissing(schema, row, structures.decode(stored));
-  const added = list();
-  if (added === null) return null;
-  if (added.length === 0) return { row, added };
+  const list = () => listMissing(schema, row, () => structures.decode(stored));
+  const filled = list();
+  const { added } = filled;
+  if (added.length === 0) return filled;
   const known = knownDefaults.getOrInsertComputed(schema, () => new Map<string, unknown>());
   for (const [position, field] of added.entries()) {
     const { name, value } = field;
     const last = known.get(name);
-    if (last !== volatile && !isDeepStrictEqual(last, value)) {
+    if (last !== volatile && !hasSameBytes(last, value)) {
       let isVolatile = mayBeTime(value);
       for (let left = last === undefined ? probes : 1; left > 0 && !isVolatile; left--)
-        isVolatile = !isDeepStrictEqual(list()?.[position]?.value, value);
+        isVolatile = !hasSameBytes(list().added[position]?.value, value);
       known.set(name, isVolatile ? volatile : copyValue(value));
     }
     field.isVolatile = known.get(name) === volatile;
   }
   for (const { parent, name, value } of added) parent[name] = value;
-  return { row, added };
+  return filled;
 }
 
 /**
@@ -114,21 +127,19 @@ export function fillDefaults(
  */
 export function readWithDefaults(
   access: RowAccess,
-  { table, rowKey, schema }: RowTarget,
+  target: RowTarget,
   stored: Uint8Array,
   mayWait: boolean,
 ): unknown {
-  const structures = access.getStructures(table);
-  const filled = fillDefaults(schema, structures, stored);
-  if (filled === null) return structures.decode(stored);
+  const filled = fillDefaults(target.schema, access.getStructures(target.table), stored);
   for (const { parent, name, isVolatile } of filled.added) {
     if (!isVolatile) continue;
     // A backfill that has ended without writing every row will not write this one either.
-    if (!mayWait || getBackfill(access, table, schema)?.skippedRows) {
+    if (!mayWait || getBackfill(access, target)?.skippedRows) {
       delete parent[name];
       continue;
     }
-    awaitRow(access, rowKey, `The default of ${name} differs on each call`);
+    awaitRow(access, target.rowKey, `The default of ${name} differs on each call`);
   }
   return filled.row;
 }
@@ -147,35 +158,47 @@ export function awaitRow(access: RowAccess, rowKey: string, cause: string): Erro
   return access.waitError;
 }
 
-/** Returns the schema's output, or undefined if it rejects the row or throws. */
-export function parseStoredRow(schema: StandardSchema, row: unknown): unknown {
+/** Zod turns a refinement's exception into a promise, which must not fail the handler. */
+function tryToRun<Result>(run: () => Result): Result | undefined {
   try {
-    // Zod turns a refinement's exception into a promise, which must not fail the handler.
-    const { output, issues } = forbidPromises(
-      () => runSchema("Table", schema, row),
-      (problem) => new Error(problem),
-    );
-    return issues.length === 0 ? output : undefined;
+    return forbidPromises(run, (problem) => new Error(problem));
   } catch {
     return undefined;
   }
 }
 
-function listMissing(schema: StandardSchema, row: unknown, copy: unknown): AddedField[] | null {
-  const output = parseStoredRow(schema, copy);
-  if (output === undefined) return null;
+/** Runs a schema. An exception counts as an issue of the whole row. */
+export const parseStoredRow = (
+  schema: StandardSchema,
+  row: unknown,
+): { output: unknown; issues: readonly Issue[] } =>
+  tryToRun(() => runSchema("Table", schema, row)) ?? {
+    output: undefined,
+    issues: [{ path: [], message: "The schema throws" }],
+  };
+
+function listMissing(schema: StandardSchema, row: unknown, decode: () => unknown): FilledRow {
+  const { output: valid, issues } = parseStoredRow(schema, decode());
+  const isValid = issues.length === 0;
+  const output = isValid ? valid : tryToRun(() => parseRejectedRow(schema, decode()));
   const missing: AddedField[] = [];
   try {
-    collectMissing(row, output, missing);
-    return missing;
+    collectMissing(row, output, [], missing);
   } catch {
     // A default is not plain data, so no write can store it.
-    return null;
+    return { row, added: [], output: undefined, isValid: false };
   }
+  if (isValid) return { row, added: missing, output, isValid };
+  // A missing field that has an issue is required. Its output, such as a coerced NaN, is no default.
+  const toText = (path: Path): string =>
+    path.map((key) => (typeof key === "string" ? `${key}\0` : "")).join("");
+  const rejected = issues.map(({ path }) => toText(path));
+  const isDefault = ({ path }: AddedField) => !rejected.some((one) => one.startsWith(toText(path)));
+  return { row, added: missing.filter(isDefault), output, isValid };
 }
 
 /** Collects the fields, at any depth, that `output` has and `stored` lacks. */
-function collectMissing(stored: unknown, output: unknown, missing: AddedField[]): void {
+function collectMissing(stored: unknown, output: unknown, path: Path, missing: AddedField[]): void {
   if (typeof stored !== "object") return;
   if (isList(stored) && isList(output)) {
     const [before, after] = [[...stored.values()], [...output.values()]];
@@ -185,13 +208,21 @@ function collectMissing(stored: unknown, output: unknown, missing: AddedField[])
       before.every((item, at) => hasSameValues(item, after[at])) &&
       (isKept(before, after) || listStripped(before, after).length > 0);
     if (isInOrder)
-      for (const [at, item] of before.entries()) collectMissing(item, after[at], missing);
+      for (const [at, item] of before.entries())
+        collectMissing(item, after[at], [...path, at], missing);
   } else if (hasFields(stored) && hasFields(output) && !isList(stored) && !isList(output))
     for (const [name, value] of Object.entries(output)) {
       if (value === undefined || name === "__proto__") continue;
-      if (Object.hasOwn(stored, name) && stored[name] !== undefined)
-        collectMissing(stored[name], value, missing);
-      else missing.push({ parent: stored, name, value: copyValue(value), isVolatile: false });
+      const field = Object.hasOwn(stored, name) ? stored[name] : undefined;
+      if (typeof field === "object") collectMissing(field, value, [...path, name], missing);
+      else if (field === undefined)
+        missing.push({
+          path: [...path, name],
+          parent: stored,
+          name,
+          value: copyValue(value),
+          isVolatile: false,
+        });
     }
 }
 
@@ -208,5 +239,6 @@ const copyValue = (value: unknown): unknown =>
 function mayBeTime(value: unknown): boolean {
   if (typeof value === "string") return /\d{4}-\d\d|\d\d:\d\d|\d\/\d{4}|\d{10}/.test(value);
   if (typeof value === "number" || typeof value === "bigint") return value >= 1e9;
+  if (/^\[object Temporal\.(?!Duration)/.test(Object.prototype.toString.call(value))) return true;
   return types.isDate(value) || (hasFields(value) && Object.values(value).some(mayBeTime));
 }

@@ -179,6 +179,31 @@ export function listEntries(
   return entries instanceof Map ? entries : new Map();
 }
 
+/** Whether an index lists a row under a missing value. */
+export const hasMissingValue = (
+  table: string,
+  index: StoredIndex,
+  rowKey: string,
+  row: unknown,
+): boolean =>
+  listEntries(table, index, rowKey, row)
+    .values()
+    .some((values) => values.includes(null));
+
+/** Whether an index lists two states of a row under the same keys. */
+export function hasSameEntries(
+  table: string,
+  index: StoredIndex,
+  rowKey: string,
+  ...rows: [unknown, unknown]
+): boolean {
+  const [first, second] = rows.map((row) => {
+    const entries = toIndexEntries(table, index, rowKey, row);
+    return entries instanceof Map ? JSON.stringify([...entries.keys()]) : entries.message;
+  });
+  return first === second;
+}
+
 /** Returns the entries with unique values that `row` has, and that `previous` did not have. */
 export function listClaims(
   table: string,

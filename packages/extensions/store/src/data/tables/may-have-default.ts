@@ -1,11 +1,13 @@
 import { objectOrEmpty } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
+import type { FilledRow } from "./defaults.ts";
+import { getDefinition, unfold } from "./describe-structure.ts";
 
 // JSON Schema does not show every way to fill a field: it hides `catch`, `preprocess` and any other
 // function. This file therefore reads the structure of each library that it knows, and accepts only
 // the parts that are known to add nothing. A wrong rejection makes a lookup wait for a backfill,
 // but a wrong acceptance would make it miss rows. The default null is accepted, because it moves
-// no entry of an index.
+// no entry of an index. So is a refinement, because the libraries give it no output.
 
 /** The names that lead to a field. "[]" stands for the items of an array. */
 type Path = readonly string[];
@@ -43,6 +45,7 @@ export function mayHaveDefault(schema: StandardSchema, field: string): boolean {
     const path = field.replace("[]", ".[]").split(".");
     const { vendor } = objectOrEmpty(schema["~standard"]);
     try {
+      if (vendor === "zod" && !("_zod" in schema)) return !isPlainZod3(schema, path);
       if (vendor === "zod") return !isPlainZod(schema as never, path);
       if (vendor === "valibot") return !isPlainValibot(schema as never, path);
       return vendor !== "arktype" || !isPlainArkType(objectOrEmpty(schema).json, path);
@@ -53,11 +56,42 @@ export function mayHaveDefault(schema: StandardSchema, field: string): boolean {
   });
 }
 
+/**
+ * Whether a rejected row may lack the value of an indexed field, because the schema has stopped
+ * before a transform, or its library cannot tell the defaults of such a row.
+ */
+export function hasUnknownValue(schema: StandardSchema, filled: FilledRow, field: string): boolean {
+  if (filled.isValid || !mayHaveDefault(schema, field)) return false;
+  // Another library's structure is unknown, so its output is all the evidence there is.
+  const { vendor } = objectOrEmpty(schema["~standard"]);
+  if (filled.output !== undefined && !/^(zod|valibot|arktype)$/.test(`${vendor}`)) return false;
+  let value = filled.row;
+  for (const name of field.replace("[]", "").split("."))
+    if (value !== null) value = objectOrEmpty(value)[name];
+  return value === undefined;
+}
+
+function isPlainZod3(part: unknown, path: Path): boolean {
+  const definition = getDefinition(part);
+  const { typeName, coerce, effect, schema, innerType, catchall, type: item } = definition;
+  const type = `${typeName}`.slice("Zod".length).toLowerCase();
+  const [name, ...rest] = path;
+  if (scalar.test(type)) return !coerce;
+  if (type === "effects")
+    return objectOrEmpty(effect).type === "refinement" && isPlainZod3(schema, path);
+  if (type === "array") return name === undefined || (name === "[]" && isPlainZod3(item, rest));
+  if (type === "object") {
+    const fields = objectOrEmpty(unfold(definition, "shape"));
+    return name === undefined || isPlainZod3(fields[name] ?? catchall, rest);
+  }
+  if (/^(optional|nullable|readonly)$/.test(type)) return isPlainZod3(innerType, path);
+  return /^(any|unknown|never)$/.test(type);
+}
+
 function isPlainZod({ _zod: { def } }: Part, path: Path): boolean {
   const { type, checks = [] } = def;
   if (scalar.test(type)) return !def.coerce;
-  // A refinement can assign to its argument.
-  if (!checks.every(({ _zod }) => /_length$|^length_/.test(`${_zod.def.check}`))) return false;
+  if (checks.some(({ _zod }) => _zod.def.check === "overwrite")) return false;
   const [name, ...rest] = path;
   if (type === "union") return def.options.every((option) => isPlainZod(option, path));
   if (type === "array")
@@ -77,7 +111,8 @@ function isPlainValibot(part: Part, path: Path): boolean {
   if (scalar.test(type)) return true;
   if (pipe !== undefined) {
     const [first, ...actions] = pipe;
-    const isInert = (one: Part) => one.kind === "metadata" || /length$|^readonly$/.test(one.type);
+    const isInert = (one: Part) =>
+      /^(metadata|validation)$/.test(`${one.kind}`) || one.type === "readonly";
     return actions.every(isInert) && isPlainValibot(first, path);
   }
   const [name, ...rest] = path;
@@ -94,7 +129,7 @@ function isPlainValibot(part: Part, path: Path): boolean {
 }
 
 const plainArkTypeKey =
-  /^(domain|proto|unit|meta|undeclared|required|optional|sequence|(min|max|exact)Length)$/;
+  /^(domain|proto|unit|meta|undeclared|required|optional|sequence|predicate|(min|max|exact)Length)$/;
 
 /** ArkType runs nothing for an absent key, so only its `default` and its parents can fill it. */
 function isPlainArkType(json: unknown, path: Path): boolean {
@@ -103,6 +138,9 @@ function isPlainArkType(json: unknown, path: Path): boolean {
   // "$" starts a reference to another type.
   if (typeof json === "string") return !json.startsWith("$");
   if (Array.isArray(json)) return json.every((branch) => isPlainArkType(branch, path));
+  // ArkType lists the steps of a type that has both a default and a refinement.
+  const { morphs } = objectOrEmpty(json);
+  if (Array.isArray(morphs)) return isPlainArkType(morphs, path);
   if (!Object.keys(json as object).every((key) => plainArkTypeKey.test(key))) return false;
   const { sequence, required = [], optional = [] } = objectOrEmpty(json);
   if (sequence !== undefined) return name === "[]" && isPlainArkType(sequence, rest);

@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from "node:util";
 import { hasFields, isKept, type Path } from "@octopii/common";
 import { createIssuesError } from "../../definition/validate.ts";
 import { getRowExpiry } from "./expiries.ts";
@@ -6,6 +5,7 @@ import {
   inspectRow,
   inspectStoredRow,
   isList,
+  isSameValue,
   listChildren,
   listFields,
   listStripped,
@@ -93,7 +93,7 @@ function putBack(value: unknown, output: unknown, stripped: Set<string>, path: P
 /** Whether two values are equal, apart from the fields that only one of them has. */
 export function hasSameValues(passed: unknown, output: unknown): boolean {
   if (![passed, output].every((one) => hasFields(one) || isList(one)))
-    return isDeepStrictEqual(passed, output);
+    return isSameValue(passed, output);
   const children = new Map(listChildren(output));
   return listChildren(passed).every(
     ([key, child]) => !children.has(key) || hasSameValues(child, children.get(key)),

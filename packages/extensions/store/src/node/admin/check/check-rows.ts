@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from "node:util";
 import { formatValue, hasFields, type Path } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { getTableName } from "../../../data/encoding/keys.ts";
@@ -8,7 +7,7 @@ import type { Catalog } from "../../../data/machine/catalog.ts";
 import { type FilledRow, fillDefaults } from "../../../data/tables/defaults.ts";
 import { getRowExpiry } from "../../../data/tables/expiries.ts";
 import { formatRowKey } from "../../../data/tables/index-entries.ts";
-import { inspectStoredRow } from "../../../data/tables/inspect-row.ts";
+import { inspectStoredRow, isSameValue } from "../../../data/tables/inspect-row.ts";
 import type { StoreDefinition } from "../../../definition/definition.ts";
 import type { SchemaFinding } from "../../../definition/schema-check.ts";
 import type { ReadTransaction } from "../../../execution/executor/transaction.ts";
@@ -127,11 +126,11 @@ export async function checkRows(
 function* markBackfilled(
   differences: Iterable<Difference>,
   unique: readonly string[],
-  fill: () => FilledRow | null,
+  fill: () => FilledRow,
 ): Generator<Difference> {
   const isFilled = (path: Path): boolean =>
     !unique.some((field) => `${field.replace("[]", "")}.`.startsWith(`${path.join(".")}.`)) ||
-    fill()?.added.some(({ name, isVolatile }) => isVolatile && name === path.at(-1)) === true;
+    fill().added.some(({ name, isVolatile }) => isVolatile && name === path.at(-1));
   for (const [effect, path, detail] of differences)
     yield [effect === "missing" && isFilled(path) ? "backfilled" : effect, path, detail];
 }
@@ -153,7 +152,7 @@ function* compareValues(
   sides: Sides,
   path: Path,
 ): Generator<Difference> {
-  if (isDeepStrictEqual(from, to)) return;
+  if (isSameValue(from, to)) return;
   if (hasFields(from) && hasFields(to) && Array.isArray(from) === Array.isArray(to)) {
     const [first, second] = [new Map(Object.entries(from)), new Map(Object.entries(to))];
     for (const key of new Set([...first.keys(), ...second.keys()])) {
