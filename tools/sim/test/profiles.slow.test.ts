@@ -91,6 +91,7 @@ it.each([
       "deploy: migration",
       "deploy: job",
       "deploy: faulty migration",
+      "deploy: default seen after a skipped release",
       "deploy: older caller served",
     ],
   ],

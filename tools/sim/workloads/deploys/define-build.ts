@@ -20,10 +20,12 @@ import {
   createSchema,
   createValue,
   type Fields,
+  findMissingDefault,
   getInputShape,
   getRowShape,
   pickKnown,
   repair,
+  withoutDefaults,
 } from "./schemas.ts";
 
 /** A write to one row. The code that runs it decides what the choices select. */
@@ -95,7 +97,7 @@ function recordExpired(context: Context, build: Build): void {
       continue;
     }
     const { value } = objectOrEmpty(schema["~standard"].validate(read));
-    const lacking = value === undefined ? null : findLostField(value, read);
+    const lacking = findLostField(value, read);
     if (lacking !== null) db.violations.set("field", `row ${row.key} lacks the default ${lacking}`);
     if (read.token === undefined || row.value.token !== undefined) continue;
     sometimes("deploy: generated default read");
@@ -187,7 +189,10 @@ function write(context: Context, input: Write, build: Build): void {
   db.model.set([name, key], { table: name, key, write: number, value, ...ttl });
 }
 
-/** Rewrites a few rows, as the guide's migration does. The model keeps their TTLs. */
+/**
+ * Rewrites a few rows, as the guide's migration does. The model keeps their TTLs. Each row must
+ * have every default, whether or not the release that added it has run.
+ */
 function migrate(
   context: Context,
   cursor: [string, string] | undefined,
@@ -200,10 +205,20 @@ function migrate(
     const stored = rows?.get(row.key);
     if (stored === undefined) continue;
     const shape = getRowShape(build);
+    const lacking = findMissingDefault(shape, stored);
+    if (lacking !== undefined)
+      context.db.violations.set(
+        "field",
+        `migration ${format} sees no default in ${lacking} of ${row.key}`,
+      );
+    if (build.hasSkipped && findMissingDefault(shape, row.value))
+      sometimes("deploy: default seen after a skipped release");
     const kept = (build.isStrict ? pickKnown(shape, stored) : stored) as Fields;
     const value = repair(shape, { ...kept, format }) as Fields;
     rows?.set(row.key, value);
-    context.db.model.set(key, { ...row, value });
+    // Only the last migration stores the defaults that it was given.
+    const written = format === build.version ? value : withoutDefaults(value);
+    context.db.model.set(key, { ...row, value: written });
   }
   if (build.isFaulty && format === build.version) throw new Error("The migration is faulty.");
   return page.cursor;

@@ -19,6 +19,8 @@ export interface Build {
   readonly minCallerVersion: number;
   /** Whether the first step of its last migration throws, after it has written rows. */
   readonly isFaulty?: boolean;
+  /** Whether it has the edits of an earlier release that no node has run. */
+  readonly hasSkipped?: boolean;
   /** Whether `number` is passed as `release`. */
   readonly hasRelease: boolean;
   /** Whether the tables' schemas reject unknown fields. Otherwise they strip them. */
@@ -127,6 +129,13 @@ function addMigration(build: Build, servesOldCallers: boolean): Build {
   return { ...build, version, minCallerVersion: servesOldCallers ? build.version : version };
 }
 
+/** Applies the edits of a release that is never deployed: new defaults, and perhaps a migration. */
+function skipRelease(build: Build, random: SeededRandom): Build {
+  const fields = { ...build.fields, [random.pick(fieldPaths)]: "default" as const };
+  const edited = { ...build, ...editDefaults({ ...build, fields }, random) };
+  return random.chance(1, 3) ? addMigration(edited, false) : edited;
+}
+
 /**
  * Generates a store and one to three deploys, each of one to three edits.
  * @param fixedVoters - The number of voters, or 0 if the membership may change.
@@ -135,6 +144,7 @@ export function generateDeploys(random: SeededRandom, fixedVoters: number): Depl
   let running = drawFirstBuild(random);
   const faults = random.fork("faulty migrations");
   const defaults = random.fork("defaults");
+  const skips = random.fork("skipped releases");
   const builds = [running];
   const stages: Stage<Build>[] = [];
   const steps: Deploys["steps"][number][] = [];
@@ -142,19 +152,24 @@ export function generateDeploys(random: SeededRandom, fixedVoters: number): Depl
     // There are more kinds of edits of fields than of anything else.
     const kinds = [...Object.keys(edits), "field", "field", "unique index", "job"];
     const names = random.shuffle(kinds).slice(0, random.between(1, 3));
-    let next = { ...running, number: builds.length };
+    const hasSkipped = skips.chance(1, 3);
+    let next: Build = { ...running, number: builds.length, hasSkipped };
+    if (hasSkipped) next = skipRelease(next, skips);
     for (const name of names) next = { ...next, ...edits[name]?.(next, random) };
     if (defaults.chance(1, 2)) next = { ...next, ...editDefaults(next, defaults) };
-    const hasMigration = random.chance(1, 4);
-    if (hasMigration) next = addMigration(next, random.chance(1, 2));
+    if (random.chance(1, 4) || (hasSkipped && skips.chance(1, 2)))
+      next = addMigration(next, random.chance(1, 2));
+    const hasMigration = next.version > running.version;
     const strategy = random.pick(listStrategies(hasMigration));
-    if (hasMigration && faults.chance(1, 2)) {
+    // A trial runs only the first of two migrations, so it would not find a fault in the second.
+    if (next.version === running.version + 1 && faults.chance(1, 2)) {
       const faulty = { ...next, isFaulty: true };
       builds.push(faulty);
       stages.push({ code: faulty, nodes: "all", mayStall: true });
       names.push("faulty migration");
       next = { ...next, number: builds.length };
     }
+    if (hasSkipped) names.push("skipped release");
     builds.push(next);
     stages.push(...listStages(running, next, strategy));
     steps.push({ strategy, edits: hasMigration ? [...names, "migration"] : names });

@@ -38,7 +38,8 @@ export function createSchema(shape: Shape, isStrict: boolean): StandardSchema<Fi
   const validate = (input: unknown) => {
     const issues: Issue[] = [];
     const value = parse(shape, input, [], { isStrict, issues, generate }) as Fields;
-    return issues.length > 0 ? { issues } : { value };
+    // Like Valibot, it returns the output so far beside the issues.
+    return issues.length > 0 ? { issues, value } : { value };
   };
   // The hash of a schema covers its own properties.
   const properties = { shape, isStrict };
@@ -73,6 +74,20 @@ function parse(
   if (context.isStrict && unknown.length > 0) fail(`Unrecognized keys: "${unknown.join('", "')}"`);
   return output;
 }
+
+/** Returns the name of a field with a default that `value` lacks, at any depth. */
+export function findMissingDefault(shape: Shape, value: Fields): string | undefined {
+  return Object.keys(shape).find((name) => {
+    const [field, child] = [shape[name] as Shape[string], value[name]];
+    if (typeof field === "string") return /default|generated/.test(field) && child === undefined;
+    if (!Array.isArray(field)) return findMissingDefault(field, child as Fields);
+    return (child as Fields[]).some((item) => findMissingDefault(field[0], item));
+  });
+}
+
+/** Copies a value without its constant defaults. */
+export const withoutDefaults = (value: Fields): Fields =>
+  JSON.parse(JSON.stringify(value, (_name, field) => (field === "<default>" ? undefined : field)));
 
 /** Copies the fields that `shape` knows, as a handler does that builds a row field by field. */
 export function pickKnown(shape: Shape[string], value: unknown): unknown {
