@@ -7,7 +7,7 @@ import { z as z3 } from "zod/v3";
 import { hashRowSchema } from "../../src/data/tables/hash-schema.ts";
 import { defineStore, type StandardSchema, table } from "../../src/index.ts";
 
-type Row = { name: string; role?: string | null };
+type Row = { name: string; role?: string | null | undefined };
 
 const define = (schema: StandardSchema | undefined, release: number, more: object = {}) =>
   defineStore({
@@ -71,7 +71,7 @@ describe("a new release", () => {
     [true, z3.object({}).transform(keep)],
     [true, v.pipe(valibot, v.transform(keep))],
     [true, v.pipe(valibot, v.rawTransform(keep))],
-    [true, v.pipe(valibot, v.check(Boolean))],
+    [true, v.pipe(valibot, v.check(() => true))],
     [true, ark.pipe(keep)],
     [true, { "~standard": { version: 1, validate: (value) => ({ value }) } }],
   ])("changes a schema's hash only if it has a function: %s (%#)", (hasFunction, schema) => {
