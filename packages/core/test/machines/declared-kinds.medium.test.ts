@@ -38,7 +38,9 @@ it("compares no stored value, and takes null for any kind", async () => {
 });
 
 it("remembers the kind of a field that a release has removed", async () => {
-  const second = await reopen(new ScriptedReplica({ a: new Set() }, atVersion(3)), { b: 0 });
+  const second = await reopen(new ScriptedReplica<object>({ a: new Set() }, atVersion(3)), {
+    b: 0,
+  });
   await second.write(() => 1);
   await expect((await reopen(second, { a: [], b: 0 })).read(() => 1)).rejects.toThrow("a Set");
 });
