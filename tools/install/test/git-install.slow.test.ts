@@ -4,7 +4,7 @@ import { pathToFileURL } from "node:url";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
 import { expect, it } from "vitest";
 import { parseCodeBlocks } from "../../docs/code-blocks.ts";
-import { listFiles } from "../../shared/files.ts";
+import { listFiles, readText } from "../../shared/files.ts";
 import { findProgram } from "../../shared/find-program.ts";
 import { isRegistryReachable, registryEnv } from "../../shared/registry.ts";
 import { repositoryRoot } from "../../shared/root.ts";
@@ -45,6 +45,7 @@ it("runs the README's examples after its install line", { timeout }, async ({ sk
   // A later install must keep the links to the packages.
   const added = resolveThirdParty({ "@types/node": "catalog:", "@trpc/server": "catalog:" });
   await install("--allow-git=all", ...Object.entries(added).map((entry) => entry.join("@")));
+  expect(readText(cwd, "node_modules/@octopii/core/package.json")).not.toContain("./src/");
 
   const examples = blocks.filter(({ flags }) => flags.includes("run"));
   const files = examples.map(({ source }, index) => {

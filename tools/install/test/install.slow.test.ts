@@ -62,6 +62,7 @@ describe("install-into", () => {
       vendorRpc(join(root, "first"), ["rpc"], 1);
       expect(await installAndLoad(join(root, "first"))).toBe("1\n");
       const installed = join(root, "first/node_modules/@octopii/rpc");
+      expect(readText(installed, "package.json")).not.toContain("./src/");
       const readme = readText(installed, "README.md");
       expect(readme).toContain("](docs/parts/rpc.md)");
       expect(inspectLinks(installed, "README.md", readme)).toEqual([]);

@@ -1,4 +1,4 @@
-import { lstatSync, mkdirSync } from "node:fs";
+import { existsSync, lstatSync, mkdirSync } from "node:fs";
 import { enableCompileCache } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -16,7 +16,8 @@ export function enablePrivateCompileCache(): void {
   const uid = process.getuid?.();
   const directory = join(tmpdir(), `octopii-compile-cache-${uid ?? "user"}`);
   try {
-    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    // Not recursive, because commands must be able to report a TMPDIR that does not exist.
+    if (!existsSync(directory)) mkdirSync(directory, { mode: 0o700 });
     const stats = lstatSync(directory);
     const isPrivate = uid === undefined || (stats.uid === uid && (stats.mode & 0o077) === 0);
     if (stats.isDirectory() && isPrivate) enableCompileCache(directory);

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { chmodSync, mkdirSync, readdirSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
@@ -58,6 +58,13 @@ it("caches compiled code, except for a node, which does not load undici either",
   expect(countCached(directory)).toBe(0);
   runIn(directory, "--version");
   expect(countCached(directory)).toBeGreaterThan(0);
+});
+
+it("does not create a mistyped temporary directory for its cache", () => {
+  const TMPDIR = join(createTestDirectory(), "missing");
+  const env = { ...process.env, NODE_COMPILE_CACHE: undefined, TMPDIR };
+  expect(spawnSync(process.execPath, [program, "--version"], { env }).status).toBe(0);
+  expect(existsSync(TMPDIR)).toBe(false);
 });
 
 it("does not use a cache that other users can write", () => {
