@@ -1,5 +1,9 @@
 import { channel } from "node:diagnostics_channel";
-import { expect, it } from "vitest";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
 import { forbidPromises } from "../src/index.ts";
 
 const send = async (): Promise<void> => undefined;
@@ -35,4 +39,14 @@ it.each([callInConsole, callInChannel])("excuses only the promises inside %o", (
   const verdicts: boolean[] = [];
   callInLogger(() => verdicts.push(isAccepted(send)));
   expect(verdicts).toEqual([false]);
+});
+
+it("excuses the promises of a module while it loads, but not those of its functions", () => {
+  const directory = mkdtempDisposableSync(join(tmpdir(), "octopii-lazy-"));
+  onTestFinished(() => directory.remove());
+  const file = join(directory.path, "lazy.cjs");
+  writeFileSync(file, "Promise.resolve(); exports.send = async () => {};");
+  const load = (): { send: typeof send } => createRequire(import.meta.url)(file);
+  expect(isAccepted(load)).toBe(true);
+  expect(isAccepted(() => load().send())).toBe(false);
 });

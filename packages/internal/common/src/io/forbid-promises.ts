@@ -5,10 +5,18 @@ import v8 from "node:v8";
 /** Enough to reach the application's code from deep inside a library. */
 const maxFrames = 40;
 /**
- * A call of a `console` method, or of a diagnostics channel's `publish()`. Monitoring libraries
- * create promises there to send logs. Both return nothing, so a handler cannot depend on those.
+ * The calls whose promises a handler cannot depend on:
+ *
+ * - A `console` method, or a diagnostics channel's `publish()`. Monitoring libraries create promises
+ *   there to send logs, and both return nothing.
+ * - The loading of a module, which happens once in a process. Node.js loads a class such as
+ *   `Headers` at its first use, so only the handler that happened to be first would fail.
  */
-const loggerFrame = /^ +at (?:(?:\w+\.)?console\.\S+ |\S*publish \(node:diagnostics_channel:)/gm;
+const excusedFrames = [
+  /^ +at (?:(?:\w+\.)?console\.\S+ |\S*publish \(node:diagnostics_channel:)/gm,
+  /^ +at \S*compileForInternalLoader \(node:/gm,
+  /^ +at wrapModuleLoad \(node:/gm,
+];
 
 /** The running handler. `origin` has the stack of its first promise. */
 let running: { origin?: Error } | undefined;
@@ -20,14 +28,14 @@ function recordPromise(promise: Promise<unknown>): void {
   created?.push(promise);
   if (running.origin !== undefined) return;
   const origin = captureStack(recordPromise);
-  const loggerFrames = countLoggerFrames(origin);
-  // The handler itself may have been called by a channel's subscriber, which excuses nothing.
-  if (loggerFrames > 0 && loggerFrames > countLoggerFrames(captureStack(forbidPromises))) return;
-  running.origin = origin;
+  if (!excusedFrames.some((frame) => isInsideHandler(origin, frame))) running.origin = origin;
 }
 
-const countLoggerFrames = ({ stack }: Error): number =>
-  String(stack).match(loggerFrame)?.length ?? 0;
+/** The handler itself may have been called by a channel's subscriber, which excuses nothing. */
+function isInsideHandler(origin: Error, frame: RegExp): boolean {
+  const count = ({ stack }: Error): number => String(stack).match(frame)?.length ?? 0;
+  return count(origin) > 0 && count(origin) > count(captureStack(forbidPromises));
+}
 
 /** Returns an error whose stack starts at the caller of the innermost call of `callee`. */
 function captureStack(callee: (...args: never[]) => unknown): Error {
