@@ -1,4 +1,5 @@
 import { objectOrEmpty } from "./is-object.ts";
+import { listOptionalDefaults } from "./list-optional-defaults.ts";
 import { formatValue } from "./options.ts";
 import { isStandardSchema } from "./validate-input.ts";
 
@@ -24,5 +25,12 @@ export function findHandlerProblem(
     if (!["input", "run", "access", ...otherKeys].includes(key))
       return `${path}.${key} is not one of input, run, access`;
   }
-  return null;
+  return kind === "commands" ? findDefaultProblem(path, input) : null;
+}
+
+/** A patch that leaves such a field out would silently reset the stored value to the default. */
+function findDefaultProblem(path: string, input: unknown): string | null {
+  const fields = listOptionalDefaults(input);
+  if (fields.length === 0) return null;
+  return `${path}.input has optional fields that still get their defaults, as after Zod's partial(): ${fields.slice(0, 10).join(", ")}. A call that omits one would overwrite the stored value. Declare each again without its default, as in .partial().extend({ isPublic: z.boolean().optional() }). If the default is intended, make .default() the field's last call`;
 }

@@ -10,7 +10,8 @@ const maxIssues = 10;
  * An unknown field is rejected, not stripped. During a deploy it may come from newer code, and
  * stripping it would silently lose data (invariant: no older code).
  */
-const unknownFieldMessage = "Unknown field. Remove it, or deploy a schema that has it";
+const unknownFieldMessage =
+  "Unknown field. Remove it, deploy a schema that has it, or accept any field, as with z.looseObject()";
 
 /** The keys and indexes that lead to a part of a value. */
 export type Path = readonly unknown[];
