@@ -7,7 +7,7 @@ type Definition = ReturnType<typeof objectOrEmpty>;
 
 /** A lazy schema may create new parts without end. */
 const maxParts = 10_000;
-/** The properties of a definition that hold a schema or a list of schemas, apart from its fields. */
+/** The properties of a definition that hold one or several schemas, apart from its fields. */
 const partKeys = ["innerType", "in", "out", "left", "right", "options"];
 const itemKeys = ["element", "items", "rest", "valueType", "catchall"];
 
@@ -41,7 +41,7 @@ function hasDefault(schema: unknown): boolean {
   return false;
 }
 
-/** Returns the paths of the fields that are optional around a default, as `partial()` makes them. */
+/** Returns the paths of the fields that are optional around a default, as after `partial()`. */
 export function listOptionalDefaults(schema: unknown): string[] {
   const found: string[] = [];
   // Iterating a Map also visits the entries that the loop adds.

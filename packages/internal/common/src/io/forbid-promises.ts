@@ -7,8 +7,8 @@ const maxFrames = 40;
 /**
  * The calls whose promises a handler cannot depend on:
  *
- * - A `console` method, or a diagnostics channel's `publish()`. Monitoring libraries create promises
- *   there to send logs, and both return nothing.
+ * - A `console` method, or a diagnostics channel's `publish()`. Monitoring libraries create
+ *   promises there to send logs, and both return nothing.
  * - The loading of a module, which happens once in a process. Node.js loads a class such as
  *   `Headers` at its first use, so only the handler that happened to be first would fail.
  */
