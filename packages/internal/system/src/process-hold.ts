@@ -16,8 +16,8 @@ export class ProcessHold {
   #isEnabled: boolean;
 
   /**
-   * @param isEnabled - False for a client that was given a scheduler. Its time may be simulated, and
-   *   a call that is never run to its end would then keep the real process alive.
+   * @param isEnabled - False for a client that was given a scheduler. Its time may be simulated,
+   *   and a call that is never run to its end would then keep the real process alive.
    */
   constructor(isEnabled = true) {
     this.#isEnabled = isEnabled;

@@ -11,8 +11,8 @@ import { createStoreNode, defineStore, startNode, table } from "../../src/index.
 const dist = new URL("../../dist/", import.meta.url);
 
 /**
- * Never closes its first clients, and has no handle of its own. A timer that outlasts its call would
- * outlast the test, and a wait that holds nothing would end the script early.
+ * Never closes its first clients, and has no handle of its own. A timer that outlasts its call
+ * would outlast the test, and a wait that holds nothing would end the script early.
  */
 const script = `
   import { connect, defineStore } from "${dist.href}index.js";

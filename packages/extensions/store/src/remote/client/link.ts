@@ -139,8 +139,8 @@ export function openLink(
   const system = resolveSystem(dependencies);
   const opening = openClient(options, {
     ...system,
-    // The timers of a call, a feed and a worker keep the process alive. An attempt that outlasts its
-    // call, such as one that a hedge has overtaken, must not.
+    // The timers of a call, a feed and a worker keep the process alive. An attempt that outlasts
+    // its call, such as one that a hedge has overtaken, must not.
     scheduler: dependencies.scheduler ?? backgroundScheduler,
     ...(transport && { transport }),
     ...(logger && { logger }),
