@@ -2,26 +2,19 @@
  * A node or a client that makes calls. Arguments: the options of `createNode` or `connect`, the
  * port of its probes, the kind of machine, and the checkout whose build it runs.
  */
-import { importCore } from "../cluster/checkouts.ts";
 import { type Round, runRound } from "../cluster/load.ts";
 import { serveProbes } from "../cluster/serve-probes.ts";
 import {
-  createHandWrittenMachine,
-  createTypedMachine,
   fillRows,
+  type MachineKind,
+  openTarget,
   rowCount,
   type Work,
   type WorkName,
 } from "./machines.ts";
 
 const [json = "", port, kind, checkout = ""] = process.argv.slice(2);
-const core = await importCore(checkout);
-const options = JSON.parse(json);
-const { stateMachine, bind } =
-  kind === "typed" ? createTypedMachine(core) : createHandWrittenMachine();
-const node = "addresses" in options ? null : core.createNode(options, { stateMachine });
-await node?.start();
-const works = bind(node ?? (await core.connect(options)));
+const { works, isLeader } = await openTarget(kind as MachineKind, checkout, json);
 /** Differs between the processes, so that none writes a row that is already there. */
 const firstNumber = (Number(port) % 1_000) * 1_000_000 + rowCount;
 
@@ -36,7 +29,7 @@ function callAlone(work: Work, number: number): Promise<true> {
 }
 
 const probes = {
-  isLeader: () => node?.isLeader ?? false,
+  isLeader,
   async fill() {
     for (let from = 0; from < rowCount; from += fillRows)
       await works.fill?.(from, { timeoutMs: 120_000 });

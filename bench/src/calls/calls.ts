@@ -13,13 +13,22 @@ const settings = readSettings({ rounds: 15, roundMs: 300 });
 
 const loads: Record<string, Load> = {
   "follower/put-one-at-a-time": { machine: "typed", work: "put", from: "follower", inFlight: 1 },
+  "client/put-one-at-a-time": { machine: "typed", work: "put", from: "client", inFlight: 1 },
   "follower/put": { machine: "typed", work: "put", from: "follower", inFlight: 64 },
   "client/put": { machine: "typed", work: "put", from: "client", inFlight: 64 },
   "leader/put": { machine: "typed", work: "put", from: "leader", inFlight: 64 },
+  "leader/put-1000-at-a-time": { machine: "typed", work: "put", from: "leader", inFlight: 1_000 },
   "client/get": { machine: "typed", work: "get", from: "client", inFlight: 64 },
   "client/page-of-20": { machine: "typed", work: "page", from: "client", inFlight: 64 },
   "client/put-64KiB": { machine: "typed", work: "putLarge", from: "client", inFlight: 64 },
   "leader/hand-written-put": { machine: "hand-written", work: "put", from: "leader", inFlight: 64 },
+  "leader/hand-written-put-1000-at-a-time": {
+    machine: "hand-written",
+    work: "put",
+    from: "leader",
+    inFlight: 1_000,
+  },
+  "client/store-page-of-20": { machine: "store", work: "page", from: "client", inFlight: 64 },
 };
 /** The load that hashicorp/raft has too. */
 const peerLoad = "client/put";
@@ -27,7 +36,7 @@ const peerLoad = "client/put";
 /** Measures calls as an application's request handlers make them, through each interface. */
 export async function benchCalls(): Promise<Row[]> {
   const rows: Row[] = [];
-  for (const machine of ["typed", "hand-written"] as const) {
+  for (const machine of ["typed", "hand-written", "store"] as const) {
     const names = Object.keys(loads).filter(
       (name) => loads[name]?.machine === machine && isSelected(`calls/${name}`),
     );

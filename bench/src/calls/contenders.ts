@@ -5,10 +5,10 @@ import type { RoundResult } from "../cluster/load.ts";
 import { createProbedCluster, findLeader } from "../cluster/probed-member.ts";
 import { createMembers, createPeerClient, getTitle } from "../libraries/systems.ts";
 import type { CallsProbes } from "./calls-process.ts";
-import { rowCount, type WorkName } from "./machines.ts";
+import { type MachineKind, rowCount, type WorkName } from "./machines.ts";
 
 export interface Load {
-  readonly machine: "typed" | "hand-written";
+  readonly machine: MachineKind;
   readonly work: WorkName;
   readonly from: "leader" | "follower" | "client";
   readonly inFlight: number;

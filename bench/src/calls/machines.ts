@@ -1,5 +1,8 @@
 import { buffer } from "node:stream/consumers";
 import type * as Core from "@octopii/core";
+import type * as Store from "@octopii/store";
+import { importCore, importStore } from "../cluster/checkouts.ts";
+import { defineUsersStore, pageRows, type UsersStore } from "../tables/users.ts";
 
 export const rowCount = 100_000;
 
@@ -15,10 +18,38 @@ interface User {
 export type Work = (number: number, options: Core.CallOptions) => Promise<unknown>;
 export type WorkName = "fill" | "put" | "get" | "page" | "putLarge";
 
-/** A state machine, and the calls that the benchmark makes on it. */
-export interface Machine {
+export type MachineKind = "typed" | "hand-written" | "store";
+
+/** A node or a client, and the calls that the benchmark makes on it. */
+interface Target {
+  readonly works: Partial<Record<WorkName, Work>>;
+  isLeader(): boolean;
+}
+
+interface Machine {
   readonly stateMachine: Core.StateMachine;
-  bind(target: Core.Replicated): Partial<Record<WorkName, Work>>;
+  bind(target: Core.Replicated): Target["works"];
+}
+
+/**
+ * Starts a node of the build in `checkout`, or connects a client.
+ * @param json - The options of the node or the client.
+ */
+export async function openTarget(
+  kind: MachineKind,
+  checkout: string,
+  json: string,
+): Promise<Target> {
+  if (kind === "store") return openStore(await importStore(checkout), json);
+  const core = await importCore(checkout);
+  const options = JSON.parse(json);
+  const { stateMachine, bind } =
+    kind === "typed" ? createTypedMachine(core) : createHandWrittenMachine();
+  if ("addresses" in options)
+    return { works: bind(await core.connect(options)), isLeader: () => false };
+  const node = core.createNode(options, { stateMachine });
+  await node.start();
+  return { works: bind(node), isLeader: () => node.isLeader };
 }
 
 /** The rows in one command of a fill. */
@@ -34,7 +65,7 @@ const createRow = (id: number): [string, User] => [
 ];
 
 /** @param core - The package of this checkout, or of the one that it is compared with. */
-export function createTypedMachine(core: typeof Core): Machine {
+function createTypedMachine(core: typeof Core): Machine {
   const definition = core.defineStateMachine({
     name: "users",
     state: { users: new Map<string, User>(), documents: new Map<number, string>() },
@@ -72,7 +103,7 @@ export function createTypedMachine(core: typeof Core): Machine {
 }
 
 /** Keeps the same rows, and sends them as JSON. */
-export function createHandWrittenMachine(): Machine {
+function createHandWrittenMachine(): Machine {
   let users = new Map<string, User>();
   const empty = new Uint8Array();
   const decoder = new TextDecoder();
@@ -92,5 +123,24 @@ export function createHandWrittenMachine(): Machine {
     bind: (target) => ({
       put: (number, options) => target.propose(encode(createRow(number)), options),
     }),
+  };
+}
+
+/** The table of `pnpm bench tables`, which has three indexes. Each team has 100 rows. */
+async function openStore(store: typeof Store, json: string): Promise<Target> {
+  const options = JSON.parse(json);
+  const teams = rowCount / 100;
+  const node =
+    "addresses" in options ? null : await store.startNode(defineUsersStore(store), options);
+  const { commands, queries } = node ?? store.connect<UsersStore>(options);
+  return {
+    isLeader: () => node?.cluster.isLeader ?? false,
+    works: {
+      fill: (from, limits) => commands.fill({ from, to: from + fillRows, teams }, limits),
+      async page(number, limits) {
+        const { entries } = await queries.page(`team-${number % teams}`, limits);
+        if (entries.length !== pageRows) throw new Error(`A page has ${entries.length} rows.`);
+      },
+    },
   };
 }

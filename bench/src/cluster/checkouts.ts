@@ -13,3 +13,8 @@ export const baseline: string | undefined = path === undefined ? undefined : res
 export function importCore(directory: string): Promise<typeof import("@octopii/core")> {
   return import(pathToFileURL(join(directory, "packages/core/dist/index.js")).href);
 }
+
+/** Loads the build of `@octopii/store` in the checkout at `directory`. */
+export function importStore(directory: string): Promise<typeof import("@octopii/store")> {
+  return import(pathToFileURL(join(directory, "packages/extensions/store/dist/index.js")).href);
+}

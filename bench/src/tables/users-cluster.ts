@@ -5,10 +5,10 @@ import type { ProbedMember } from "../cluster/probed-member.ts";
 import { sendInBatches } from "../load/timing.ts";
 import { readSize, withDirectory } from "../store/cluster.ts";
 import type { EngineName } from "../store/rows-store.ts";
-import type { usersStore } from "./users.ts";
+import type { UsersStore } from "./users.ts";
 import type { UsersProbes } from "./users-node.ts";
 
-export type Users = Store<typeof usersStore>;
+export type Users = Store<UsersStore>;
 
 export const rowCount = readSize("OCTOPII_BENCH_ROWS", 250_000);
 export const teams = Math.ceil(rowCount / 100);
@@ -26,7 +26,7 @@ export function withUsersCluster<Result>(
       script: "../tables/users-node.ts",
       args: [engine],
     });
-    const client = connect<typeof usersStore>(await cluster.getConnectOptions());
+    const client = connect<UsersStore>(await cluster.getConnectOptions());
     try {
       return await run(client, cluster.members);
     } finally {

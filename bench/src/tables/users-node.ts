@@ -1,11 +1,11 @@
-/** A node of {@link usersStore}. Arguments: its options, the port of its probes, and its engine. */
+/** A node of the users' store. Arguments: its options, the port of its probes, and its engine. */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { startNode } from "@octopii/store";
+import * as store from "@octopii/store";
 import { lmdbEngine } from "@octopii/store-lmdb";
 import { serveProbes } from "../cluster/serve-probes.ts";
-import { usersStore } from "./users.ts";
+import { defineUsersStore } from "./users.ts";
 
 const [json = "", port, engine] = process.argv.slice(2);
 const options = JSON.parse(json);
@@ -26,4 +26,7 @@ const probes = { measureBytes };
 export type UsersProbes = typeof probes;
 
 serveProbes(Number(port), probes);
-await startNode(usersStore, { ...options, ...(engine === "lmdb" && { engine: lmdbEngine() }) });
+await store.startNode(defineUsersStore(store), {
+  ...options,
+  ...(engine === "lmdb" && { engine: lmdbEngine() }),
+});

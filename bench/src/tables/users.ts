@@ -1,4 +1,4 @@
-import { defineStore, table } from "@octopii/store";
+import type * as Store from "@octopii/store";
 
 export interface User {
   readonly email: string;
@@ -19,26 +19,31 @@ export function createUser(id: number, teams: number): User {
   return { email, name, team: `team-${id % teams}`, city: `city-${hash % 1_000}`, changedAt: id };
 }
 
-const users = table<User>()
-  .unique("email", ["email"])
-  .index("team", ["team", "changedAt"])
-  .index("city", ["city"]);
+/** Takes the package of this checkout, or of the one that it is compared with. */
+export function defineUsersStore({ defineStore, table }: typeof Store) {
+  const users = table<User>()
+    .unique("email", ["email"])
+    .index("team", ["team", "changedAt"])
+    .index("city", ["city"]);
 
-export const usersStore = defineStore({
-  name: "users",
-  tables: { users },
-  commands: {
-    insert({ db, reject }, [key, user]: [string, User]) {
-      if (db.users.get(key) !== undefined) return reject("EXISTS");
-      db.users.set(key, user);
-      return true;
+  return defineStore({
+    name: "users",
+    tables: { users },
+    commands: {
+      insert({ db, reject }, [key, user]: [string, User]) {
+        if (db.users.get(key) !== undefined) return reject("EXISTS");
+        db.users.set(key, user);
+        return true;
+      },
+      fill({ db }, { from, to, teams }: { from: number; to: number; teams: number }) {
+        for (let id = from; id < to; id++) db.users.set(toKey(id), createUser(id, teams));
+      },
     },
-    fill({ db }, { from, to, teams }: { from: number; to: number; teams: number }) {
-      for (let id = from; id < to; id++) db.users.set(toKey(id), createUser(id, teams));
+    queries: {
+      page: ({ db }, team: string) =>
+        db.users.by.team.page({ prefix: [team], reverse: true, limit: pageRows }),
     },
-  },
-  queries: {
-    page: ({ db }, team: string) =>
-      db.users.by.team.page({ prefix: [team], reverse: true, limit: pageRows }),
-  },
-});
+  });
+}
+
+export type UsersStore = ReturnType<typeof defineUsersStore>;
