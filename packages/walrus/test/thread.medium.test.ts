@@ -77,6 +77,21 @@ test("delays an append by at most three round trips for a new segment", async ()
   await log.close();
 });
 
+test("keeps its order when writes without a message alternate with jobs", async () => {
+  const threads = watchThreads();
+  // Each preallocation and each new segment is a job, and runs beside the appends.
+  const log = await open({ preallocateBytes: 8_192 });
+  const postMessage = vi.spyOn(threads[0] as Worker, "postMessage");
+  const written = Array.from({ length: 300 }, (_, at) => Buffer.alloc(256, `${at} `));
+  for (const bytes of written) await log.append("a", bytes);
+  expect(postMessage.mock.calls.length).toBeLessThan(written.length / 2);
+  await log.close();
+  const reopened = await open({ thread: false });
+  const entries = await reopened.read("a", 1, { maxEntries: written.length });
+  expect(entries.map((entry) => Buffer.from(entry.payload))).toEqual(written);
+  await reopened.close();
+});
+
 test("warns and uses the thread pool if the thread cannot start", async () => {
   watchThreads("throw new Error()");
   const logger = { trace: vi.fn(), debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };

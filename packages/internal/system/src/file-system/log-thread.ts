@@ -34,11 +34,20 @@ class LogThread implements LogFiles {
   readonly #worker: Worker;
   readonly #range = new Float64Array(new SharedArrayBuffer(16));
   readonly #bytes = Buffer.from(new SharedArrayBuffer(maxSharedBytes));
+  readonly #requestCount = new Int32Array(new SharedArrayBuffer(4));
+  readonly #isWriteDue = new Int32Array(new SharedArrayBuffer(4));
+  /** The handle of the last shared write, which the thread remembers too. */
+  #sharedHandle: string | null = null;
   readonly #pending: Done[] = [];
   #failure: Error | null = null;
 
   constructor() {
-    const workerData: SharedWrite = { range: this.#range, bytes: this.#bytes };
+    const workerData: SharedWrite = {
+      range: this.#range,
+      bytes: this.#bytes,
+      requestCount: this.#requestCount,
+      isWriteDue: this.#isWriteDue,
+    };
     // The thread's objects are short-lived, so a larger young generation would only take memory.
     this.#worker = startFileWorker({ workerData, resourceLimits: { maxYoungGenerationSizeMb: 1 } });
     this.started = new Promise((resolve, reject) => {
@@ -82,7 +91,8 @@ class LogThread implements LogFiles {
       this.#range[0] = position;
       this.#range[1] = length;
       gather(buffers, this.#bytes);
-      this.#send(handle, done);
+      this.#send(handle === this.#sharedHandle ? null : handle, done);
+      this.#sharedHandle = handle;
     });
   }
 
@@ -90,9 +100,13 @@ class LogThread implements LogFiles {
     if (this.#failure === null) await this.#worker.terminate();
   }
 
-  #send(request: LogRequest, done: Done, transfer?: ArrayBuffer[]): void {
+  /** @param request - Null for a shared write to `#sharedHandle`, while nothing is pending. */
+  #send(request: LogRequest | null, done: Done, transfer?: ArrayBuffer[]): void {
     if (this.#failure !== null) throw this.#failure;
-    this.#worker.postMessage(request, transfer);
+    if (request === null) Atomics.store(this.#isWriteDue, 0, 1);
+    else this.#worker.postMessage(request, transfer);
+    Atomics.add(this.#requestCount, 0, 1);
+    Atomics.notify(this.#requestCount, 0);
     if (this.#pending.length === 0) this.#worker.ref();
     this.#pending.push(done);
   }
