@@ -10,6 +10,9 @@ import {
 } from "../types.ts";
 import { EntryCache } from "./entry-cache.ts";
 
+/** These stay cached, so that a new leader can serve a follower that is slightly behind. */
+const spareEntries = 1_024;
+
 const nothing: readonly Entry[] = [];
 
 /** The state of the log at startup. */
@@ -220,6 +223,15 @@ export class RaftLog {
    */
   shrinkCache(upTo: Index): void {
     this.#cache.shrink(this.#maxCacheBytes, upTo);
+  }
+
+  /**
+   * Evicts entries that no member needs any more, even though the cache has room. Entries that stay
+   * for long reach V8's old generation, and then cost a full collection.
+   * @param upTo - the last entry that this node has no reason to send again.
+   */
+  releaseCache(upTo: Index): void {
+    this.#cache.shrink(0, Math.min(upTo, this.appliedIndex, this.durableIndex) - spareEntries);
   }
 
   get firstCachedIndex(): Index {

@@ -1,4 +1,5 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { RaftLog } from "../../src/log/raft-log.ts";
 import { bytes, TestCluster, type TestReplica } from "./cluster.ts";
 import { createLeader, summarizeAppends } from "./leader.ts";
 import { accepted, heartbeatResponse, rejected } from "./messages.ts";
@@ -90,4 +91,19 @@ describe("fetching uncached entries for a follower", () => {
     cluster.tick(20);
     expect(cluster.at(3).state).toEqual(Array.from({ length: 30 }, (_, i) => `${i}`));
   });
+});
+
+it.each([
+  ["drops applied entries that every follower has, except the latest", 3_001, 1_902],
+  ["keeps applied entries that a follower lacks", 501, 1],
+])("the leader's cache %s", (_title, lastOf3, firstCachedIndex) => {
+  const markApplied = vi.spyOn(RaftLog.prototype, "markApplied");
+  onTestFinished(() => markApplied.mockRestore());
+  const replica = createLeader();
+  for (let last = 1; last <= 3_001; last += 100) {
+    if (last > 1) replica.step({ proposals: Array.from({ length: 100 }, () => bytes("x")) });
+    const slow = accepted({ ...route, from: 3 }, Math.min(last, lastOf3));
+    replica.receiveAndSync(accepted(route, last), slow);
+  }
+  expect(markApplied.mock.contexts.at(-1)).toMatchObject({ appliedIndex: 3_001, firstCachedIndex });
 });
