@@ -8,7 +8,12 @@ import {
   type OutgoingFrame,
 } from "../src/frames/frame-encoder.ts";
 import { frameTypes, rpcStreamCodes } from "../src/frames/frame-format.ts";
-import { decodeMetadata, encodeMetadata } from "../src/frames/metadata.ts";
+import {
+  decodeMetadata,
+  encodeMetadata,
+  MetadataDecoder,
+  MetadataEncoder,
+} from "../src/frames/metadata.ts";
 import { decodeRequestBody } from "../src/frames/request-body.ts";
 
 interface Seen {
@@ -222,6 +227,26 @@ describe("metadata", () => {
       expect(typeof decodeMetadata(block, 0, end)).toBe("string");
   });
 
+  it("gives each call its own entries when blocks are reused", () => {
+    const similar = fc.dictionary(fc.constantFrom("a", "b"), fc.constantFrom("", "x", "xy", "z"));
+    fc.assert(
+      fc.property(fc.array(fc.tuple(similar, fc.nat(1)), { size: "+1" }), (calls) => {
+        const [encoder, decoder] = [new MetadataEncoder(), new MetadataDecoder()];
+        // A caller may change one object for each call, and a transport may reuse its buffer.
+        const reused: Record<string, string> = {};
+        const bytes = new Uint8Array(32);
+        for (const [entries, cut] of calls) {
+          for (const name of Object.keys(reused)) delete reused[name];
+          const block = encoder.encode(Object.assign(reused, entries));
+          expect([...block]).toEqual([...encodeMetadata(entries)]);
+          bytes.set(block, 1);
+          const end = 1 + block.length - cut;
+          expect(decoder.decode(bytes, 1, end)).toEqual(decodeMetadata(bytes, 1, end));
+        }
+      }),
+    );
+  });
+
   it("rejects an invalid key or an oversized block", () => {
     expect(() => encodeMetadata({ "": "x" })).toThrow(/1 to 255 bytes/);
     expect(() => encodeMetadata({ ["k".repeat(256)]: "x" })).toThrow(/1 to 255 bytes/);
@@ -238,7 +263,15 @@ describe("request bodies", () => {
         fc.nat(50),
         fc.constantFrom(1, 2),
         (bytes, flags, methodLength, type) => {
-          const body = decodeRequestBody(type, flags, methodLength, bytes, 0, bytes.length);
+          const body = decodeRequestBody(
+            type,
+            flags,
+            methodLength,
+            bytes,
+            0,
+            bytes.length,
+            new MetadataDecoder(),
+          );
           if (typeof body === "string") return;
           expect(body.method).toHaveLength(methodLength);
           expect(body.payload.length).toBeLessThanOrEqual(bytes.length);
@@ -248,7 +281,15 @@ describe("request bodies", () => {
   });
 
   it("returns a plain Uint8Array payload for Buffer input", () => {
-    const body = decodeRequestBody(frameTypes.oneWay, 0, 1, Buffer.from("abc"), 0, 3);
+    const body = decodeRequestBody(
+      frameTypes.oneWay,
+      0,
+      1,
+      Buffer.from("abc"),
+      0,
+      3,
+      new MetadataDecoder(),
+    );
     if (typeof body === "string") throw new Error(body);
     expect(body.payload.constructor).toBe(Uint8Array);
     expect([...body.payload]).toEqual([98, 99]);

@@ -1,7 +1,7 @@
 import { readU32 } from "@octopii/common";
 import { readMethodName } from "../method.ts";
 import { frameFlags, frameTypes, timeoutFieldBytes } from "./frame-format.ts";
-import { decodeMetadata, noMetadata, type RpcMetadata } from "./metadata.ts";
+import { type MetadataDecoder, noMetadata, type RpcMetadata } from "./metadata.ts";
 
 /** The body of a REQUEST or ONE_WAY frame. */
 export interface RequestBody {
@@ -23,6 +23,7 @@ export function decodeRequestBody(
   bytes: Uint8Array,
   start: number,
   end: number,
+  metadataDecoder: MetadataDecoder,
 ): RequestBody | string {
   const methodStart = frameType === frameTypes.request ? start + timeoutFieldBytes : start;
   const methodEnd = methodStart + methodLength;
@@ -33,7 +34,7 @@ export function decodeRequestBody(
   let payloadStart = methodEnd;
   let metadata = noMetadata;
   if ((flags & frameFlags.metadata) !== 0) {
-    const block = decodeMetadata(bytes, methodEnd, end);
+    const block = metadataDecoder.decode(bytes, methodEnd, end);
     if (typeof block === "string") return block;
     payloadStart = block.next;
     metadata = block.metadata;
