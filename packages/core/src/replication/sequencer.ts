@@ -58,6 +58,7 @@ export class Sequencer implements QueuedCallOwner {
   /** The latest withdrawals, oldest first. One may arrive before the call that waits for it. */
   readonly #withdrawn = new Set<string>();
   #reviewTimer: Timer | null = null;
+  #isClosed = false;
 
   constructor(parts: SequencerParts) {
     this.#parts = parts;
@@ -96,7 +97,8 @@ export class Sequencer implements QueuedCallOwner {
   onSettled(call: QueuedCall): void {
     this.#parts.executor?.remove(call);
     this.#deadlines.remove(call);
-    this.#deadlines.release();
+    // A single caller empties the queue after each command, and would set a new timer for the next.
+    if (this.#isClosed) this.#deadlines.release();
     const order = getOrder(call);
     if (order === null) return;
     // A caller takes a rejection for the result of an entry, so it withdraws nothing after one.
@@ -111,6 +113,8 @@ export class Sequencer implements QueuedCallOwner {
 
   /** Passes the held calls to Raft, which rejects them. Stop Raft first. */
   close(): void {
+    this.#isClosed = true;
+    this.#deadlines.release();
     this.#reviewTimer?.cancel();
     this.#review();
   }

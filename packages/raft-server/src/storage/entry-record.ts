@@ -30,13 +30,19 @@ class UnreadableRecordError extends Error {
   }
 }
 
+/** The last header that was encoded. Nearly all entries share it, and nothing modifies it. */
+let last: (Pick<Entry, "kind" | "term"> & { readonly header: Uint8Array }) | null = null;
+
 /** Returns the header and the data. The WAL joins them as it copies them into its frame. */
-export function encodeEntry(entry: Entry): readonly Uint8Array[] {
-  const header = new Uint8Array(entryHeaderBytes);
-  header[0] = formatVersion;
-  header[1] = kinds.indexOf(entry.kind);
-  writeU64(header, 2, entry.term);
-  return [header, entry.data];
+export function encodeEntry({ kind, term, data }: Entry): readonly Uint8Array[] {
+  if (last?.term !== term || last.kind !== kind) {
+    const header = new Uint8Array(entryHeaderBytes);
+    header[0] = formatVersion;
+    header[1] = kinds.indexOf(kind);
+    writeU64(header, 2, term);
+    last = { kind, term, header };
+  }
+  return [last.header, data];
 }
 
 /** The returned entry's data may be a view of `bytes`. */
