@@ -1,4 +1,4 @@
-import { DeadlineQueue } from "@octopii/common";
+import { DeadlineQueue, RenewingMap } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { RaftNode } from "@octopii/raft";
 import { createEarlyError } from "../protocol/early-error.ts";
@@ -20,7 +20,7 @@ const reviewMs = 20;
 /** The unsettled ordered calls of one session. */
 interface Line {
   /** The calls that have gone on to the executor or to Raft, by their position. */
-  readonly passed: Map<number, QueuedCall>;
+  readonly passed: RenewingMap<number, QueuedCall>;
   /** The early calls, by the position that each waits for. */
   readonly held: Map<number, QueuedCall>;
   /** For how long calls have been held while none has passed. */
@@ -54,7 +54,7 @@ const formatWithdrawal = (session: number, position: number): string => `${sessi
 export class Sequencer implements QueuedCallOwner {
   readonly #parts: SequencerParts;
   readonly #deadlines: DeadlineQueue;
-  readonly #lines = new Map<number, Line>();
+  readonly #lines = new RenewingMap<number, Line>();
   /** The latest withdrawals, oldest first. One may arrive before the call that waits for it. */
   readonly #withdrawn = new Set<string>();
   #reviewTimer: Timer | null = null;
@@ -122,7 +122,7 @@ export class Sequencer implements QueuedCallOwner {
   #getLine(session: number): Line {
     let line = this.#lines.get(session);
     if (line === undefined) {
-      line = { passed: new Map(), held: new Map(), stalledMs: 0 };
+      line = { passed: new RenewingMap(), held: new Map(), stalledMs: 0 };
       this.#lines.set(session, line);
     }
     return line;
