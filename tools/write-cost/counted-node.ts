@@ -3,11 +3,11 @@
  * sends a message when it has started and when it has stored a value, and answers every message
  * with a {@link Report}. The messages "stop time" and "resume time" also control its clock. The
  * message "bytes" is answered with the result of {@link takeAllocatedBytes} instead. With the
- * option `isTyped`, it runs a typed machine instead of a store, and "put KEY" makes it call that
- * itself.
+ * option `isTyped`, it runs a typed machine instead of a store, and "put KEY COUNT" makes it
+ * call that itself, COUNT times in one turn.
  */
 import type { Clock, Scheduler } from "../../packages/interfaces/src/index.ts";
-import { defineCountedMachine } from "./counted-machine.ts";
+import { createRows, defineCountedMachine } from "./counted-machine.ts";
 import {
   countCalls,
   countedPackages,
@@ -66,11 +66,13 @@ const scheduler: Scheduler = {
   },
 };
 
+countCalls("timers", scheduler, "setTimer");
+
 const { isTyped, ...options } = JSON.parse(process.argv[2] ?? "");
 
 interface CountedNode {
   isLeader(): boolean;
-  put?(key: string): Promise<unknown>;
+  put?(row: { key: string; text: string }): Promise<unknown>;
 }
 
 async function startStore(): Promise<CountedNode> {
@@ -98,11 +100,9 @@ async function startTyped(): Promise<CountedNode> {
   const node = core.createNode(options, { stateMachine, clock, scheduler });
   await node.start();
   const client = machine.client(node);
-  const text = "x".repeat(payloadBytes);
   return {
     isLeader: () => node.isLeader,
-    put: (key) =>
-      client.put({ key, text }, { signal: new AbortController().signal, timeoutMs: 60_000 }),
+    put: (row) => client.put(row, { signal: new AbortController().signal, timeoutMs: 60_000 }),
   };
 }
 
@@ -110,7 +110,11 @@ const node = await (isTyped ? startTyped() : startStore());
 
 process.on("message", (message) => {
   if (message === "bytes") return void process.send?.(takeAllocatedBytes());
-  if (String(message).startsWith("put ")) return void node.put?.(String(message));
+  const [verb, key = "", count] = String(message).split(" ");
+  if (verb === "put") {
+    for (const row of createRows(key, Number(count))) void node.put?.(row);
+    return;
+  }
   if (message === "resume time") {
     offsetMs = now() - performance.now();
     stoppedAtMs = null;

@@ -2,8 +2,10 @@ import { createHook } from "node:async_hooks";
 import fs from "node:fs";
 import { Session } from "node:inspector/promises";
 import { syncBuiltinESMExports } from "node:module";
-import { setFlagsFromString } from "node:v8";
+import { TLSSocket } from "node:tls";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { Worker } from "node:worker_threads";
 
 /** The work of one process. It does not depend on the machine's speed. */
 export interface Counts {
@@ -18,6 +20,17 @@ export interface Counts {
   stats: number;
   /** Rows that the store wrote to its engine. */
   rows: number;
+  /** The Raft messages that the node has sent. */
+  messages: number;
+  /** Writes to TLS sockets. Each is a system call, and wakes the process at the other end. */
+  writes: number;
+  /** Requests to the log's thread. */
+  wakeUps: number;
+  /** Those of them that needed a message, which costs more. */
+  threadMessages: number;
+  timers: number;
+  /** The growth of the main thread's heap. It is too low in the few samples with a collection. */
+  heapKiB: number;
 }
 
 export interface Sample extends Counts {
@@ -36,6 +49,12 @@ const createCounts = (): Counts => ({
   copies: 0,
   stats: 0,
   rows: 0,
+  messages: 0,
+  writes: 0,
+  wakeUps: 0,
+  threadMessages: 0,
+  timers: 0,
+  heapKiB: 0,
 });
 
 let counts = createCounts();
@@ -97,24 +116,35 @@ export async function startCounting(): Promise<() => Promise<Sample>> {
     countCalls("copies", Buffer.prototype, name, (length) => isPayload(length as number));
   for (const name of ["statSync", "fstatSync", "lstatSync"]) countCalls("stats", fs, name);
   countCalls("immediates", globalThis, "setImmediate");
+  for (const name of ["_write", "_writev"]) countCalls("writes", TLSSocket.prototype, name);
+  countCalls("wakeUps", Atomics, "notify");
+  countCalls("threadMessages", Worker.prototype, "postMessage");
   syncBuiltinESMExports();
+  const readHeapKiB = (): number => Math.round(getHeapStatistics().used_heap_size / 1024);
+  let heapKiB = readHeapKiB();
 
   return async () => {
     // Reading the calls creates promises.
     hook.disable();
-    const taken: Sample = { ...counts, callsByFunction: {} };
+    const taken: Sample = { ...counts, heapKiB: readHeapKiB() - heapKiB, callsByFunction: {} };
     const { result } = await session.post("Profiler.takePreciseCoverage");
     for (const { url, functions } of result) {
       const name = /\/packages\/(?:extensions\/)?([^/]+)\/dist\//.exec(url)?.[1];
       if (name === undefined) continue;
       countedPackages.add(name);
+      for (const { functionName, ranges } of functions)
+        if (name === "raft" && functionName === "writeMessage")
+          taken.messages += ranges[0]?.count ?? 0;
       for (const { startOffset, endOffset, count } of functions.flatMap(({ ranges }) =>
         ranges.slice(0, 1),
       ))
         taken.callsByFunction[`${url}:${startOffset}-${endOffset}`] = count;
     }
     counts = createCounts();
-    setTimeout(() => hook.enable());
+    setTimeout(() => {
+      hook.enable();
+      heapKiB = readHeapKiB();
+    });
     return taken;
   };
 }

@@ -5,11 +5,22 @@ import { createRealCluster } from "@octopii/test-helpers/real-cluster";
 import { expect, it, onTestFinished } from "vitest";
 import * as core from "../../../packages/core/src/index.ts";
 import { connect } from "../../../packages/extensions/store/src/index.ts";
-import { defineCountedMachine } from "../counted-machine.ts";
+import { createRows, defineCountedMachine } from "../counted-machine.ts";
 import type { CountedStore, Report } from "../counted-node.ts";
 import { type Counts, payloadBytes, type Sample, takeAllocatedBytes } from "../counters.ts";
 
 type Limit = Counts & { calls: number };
+
+/**
+ * The I/O of one batch, whatever its size. The leader sends each follower the entries, and then the
+ * commit index, which needs no response. Each node writes its log once.
+ */
+const logLimits = { wakeUps: 1, threadMessages: 0, stats: 2, timers: 0 };
+const leaderIo = { ...logLimits, messages: 4, writes: 4 };
+const followerIo = { ...logLimits, messages: 1, writes: 1 };
+/** A call from another process adds one write for the requests, and one for the responses. */
+const servingLeaderIo = { ...leaderIo, writes: 5 };
+const callingFollowerIo = { ...followerIo, writes: 2 };
 
 /**
  * Every user pays for this work on every write. If a change exceeds a limit, remove other work from
@@ -20,9 +31,9 @@ type Limit = Counts & { calls: number };
  * and which node dials is a race. Leave room for a leader that has accepted both. In some runs,
  * the acknowledgements of nearly every command also take a further Raft step, which has 25 calls.
  */
-const limits: Record<"leader" | "follower", Limit> = {
-  leader: { calls: 1_940, promises: 13, immediates: 3, copies: 12, stats: 2, rows: 3 },
-  follower: { calls: 870, promises: 6, immediates: 0, copies: 6, stats: 2, rows: 3 },
+const limits: Record<"leader" | "follower", Partial<Limit>> = {
+  leader: { ...servingLeaderIo, calls: 1_940, promises: 13, immediates: 3, copies: 12, rows: 3 },
+  follower: { ...followerIo, calls: 870, promises: 6, immediates: 0, copies: 6, rows: 3 },
 };
 
 /**
@@ -32,16 +43,36 @@ const limits: Record<"leader" | "follower", Limit> = {
  */
 const typedLimits = {
   client: {
-    leader: { calls: 2_170, promises: 15, immediates: 3, copies: 5 },
-    follower: { calls: 1_010, promises: 6, immediates: 0, copies: 2 },
+    leader: { ...servingLeaderIo, calls: 2_140, promises: 15, immediates: 3, copies: 4 },
+    follower: { ...followerIo, calls: 1_000, promises: 6, immediates: 0, copies: 2 },
   },
   follower: {
-    leader: { calls: 2_290, promises: 15, immediates: 3, copies: 5 },
-    follower: { calls: 1_530, promises: 18, immediates: 1, copies: 7 },
+    leader: { ...servingLeaderIo, calls: 2_290, promises: 15, immediates: 3, copies: 4 },
+    follower: { ...callingFollowerIo, calls: 1_510, promises: 16, immediates: 1, copies: 7 },
   },
   leader: {
-    leader: { calls: 2_170, promises: 11, immediates: 3, copies: 8 },
-    follower: { calls: 1_110, promises: 6, immediates: 0, copies: 2 },
+    leader: { ...leaderIo, calls: 2_140, promises: 11, immediates: 3, copies: 7 },
+    follower: { ...followerIo, calls: 1_105, promises: 6, immediates: 0, copies: 2 },
+  },
+};
+
+/**
+ * The same for a batch of small commands. V8 allocates more while it counts calls, because it then
+ * optimizes less. The heap also depends on the release of Node.js, so it has a quarter to spare.
+ */
+const batchCommands = 64;
+const batchLimits = {
+  client: {
+    leader: { ...servingLeaderIo, calls: 68_000, promises: 582, heapKiB: 3_350 },
+    follower: { ...followerIo, calls: 27_000, promises: 6, heapKiB: 790 },
+  },
+  follower: {
+    leader: { ...servingLeaderIo, calls: 73_000, promises: 582, heapKiB: 3_450 },
+    follower: { ...callingFollowerIo, calls: 51_500, promises: 646, heapKiB: 2_050 },
+  },
+  leader: {
+    leader: { ...leaderIo, calls: 71_000, promises: 326, heapKiB: 3_350 },
+    follower: { ...followerIo, calls: 30_000, promises: 6, heapKiB: 820 },
   },
 };
 
@@ -158,11 +189,12 @@ function expectWithin(limit: Partial<Limit>, samples: readonly Sample[], role: s
             0.5,
           );
     expect.soft(count, `${kind} on the ${role}`).toBeLessThanOrEqual(max);
-    if (max > 1) expect(count, `${kind} are counted`).toBeGreaterThan(0);
+    // A limit of 1 on other work allows for an occasional turn, but the I/O always happens.
+    if (max > (kind in followerIo ? 0 : 1)) expect(count, `${kind} are counted`).toBeGreaterThan(0);
   }
 }
 
-it("does no more work for one typed command than its budget allows", async () => {
+it("does no more work for one typed command, or for a batch, than its budget allows", async () => {
   const { nodes, members, credentials } = await startNodes(true);
   const leader = await findLeader(nodes);
   const follower = (leader + 1) % nodes.length;
@@ -171,16 +203,26 @@ it("does no more work for one typed command than its budget allows", async () =>
   onTestFinished(() => client.close());
   const calls = defineCountedMachine(core).client(client);
   const callers = {
-    client: (key: string) => calls.put({ key, text: "x".repeat(payloadBytes) }),
-    follower: (key: string) => nodes[follower]?.send(`put follower-${key}`),
-    leader: (key: string) => nodes[leader]?.send(`put leader-${key}`),
+    client: (key: string, count: number) =>
+      Promise.all(createRows(key, count).map((row) => calls.put(row))),
+    follower: (key: string, count: number) => nodes[follower]?.send(`put ${key} ${count}`),
+    leader: (key: string, count: number) => nodes[leader]?.send(`put ${key} ${count}`),
   };
-  for (const caller of ["client", "follower", "leader"] as const) {
-    const samples = await sampleCommands(nodes, callers[caller]);
-    const limit = typedLimits[caller];
-    expectWithin(limit.leader, samples[leader] ?? [], `leader, for the ${caller}`);
-    expectWithin(limit.follower, samples[follower] ?? [], `follower, for the ${caller}`);
-  }
+  for (const [count, budgets] of [
+    [1, typedLimits],
+    [batchCommands, batchLimits],
+  ] as const)
+    for (const caller of ["client", "follower", "leader"] as const) {
+      const put = (key: string) => callers[caller](`${caller}-${count}-${key}`, count);
+      const samples = await sampleCommands(nodes, put);
+      for (const [role, at] of [
+        ["leader", leader],
+        ["follower", follower],
+      ] as const) {
+        const title = `${role}, for ${count} from the ${caller}`;
+        expectWithin(budgets[caller][role], samples[at] ?? [], title);
+      }
+    }
 }, 120_000);
 
 it("does no more work for one remote command than its budget allows", async () => {
