@@ -121,7 +121,10 @@ describe("an import", () => {
     const rules = { validation: "none", ifExists: "replace" } as const;
     expect(await check(rows, { validation: "lenient" })).toEqual(["VALUE_REJECTED", undefined]);
     await write(rows, rules);
-    expect([await read("users", "ada"), await read("removed", 1)]).toEqual([{ name: 1 }, 1]);
+    expect([await read("users", "ada"), await read("removed", 1)]).toEqual([
+      { name: 1, age: 0 },
+      1,
+    ]);
     await expect(write([{ table: "$settings", key: "a", value: 1 }], rules)).rejects.toThrow(
       "system table",
     );

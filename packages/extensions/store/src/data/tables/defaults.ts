@@ -189,7 +189,7 @@ function listMissing(schema: StandardSchema, row: unknown, decode: () => unknown
     return { row, added: [], output: undefined, isValid: false };
   }
   if (isValid) return { row, added: missing, output, isValid };
-  // A missing field that has an issue is required. Its output, such as a coerced NaN, is no default.
+  // A missing field with an issue is required. Its output, such as a coerced NaN, is no default.
   const toText = (path: Path): string =>
     path.map((key) => (typeof key === "string" ? `${key}\0` : "")).join("");
   const rejected = issues.map(({ path }) => toText(path));

@@ -21,7 +21,7 @@ type Definition = Readonly<Record<string, unknown>>;
 const maxParts = 10_000;
 const maxPathLength = 2_000;
 
-/** Messages, the libraries' own functions, and the caches that Zod fills at a schema's first use. */
+/** Messages, the libraries' own functions, and the caches that Zod fills at the first use. */
 const ignoredKey = /^(~|_cached|(error|errorMap|message|description|when|reference)$)/;
 /** The types of the parts that run a function of the application, which they may not show. */
 const functionType = /^(custom|guard|\w*check\w*|raw_transform|\w+_item)$/;
