@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 
+export { askClusterVersion } from "./client/ask-cluster-version.ts";
 export { writeFile } from "./client/write-backup.ts";
 export { isMatching } from "./cluster/leadership/choose-leaders.ts";
 export { callByName, listHandlers } from "./machines/typed/call-by-name.ts";

@@ -1,4 +1,5 @@
 // Runs the packed packages of the last release and of the working tree in one cluster.
+
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,6 +13,11 @@ import { findBaseline } from "../upgrade/find-baseline.ts";
 import { installRelease } from "../upgrade/install-release.ts";
 import { LedgerLoad } from "../upgrade/ledger-load.ts";
 import { MixedCluster } from "../upgrade/mixed-cluster.ts";
+import {
+  expectHandlersWait,
+  expectInputWaits,
+  expectOnlyNewClientReads,
+} from "../upgrade/new-values.ts";
 import { ReleaseProcess, runCli, startLedger } from "../upgrade/release-process.ts";
 
 /** A backup, and the number of rows that had been acknowledged before it was taken. */
@@ -135,6 +141,8 @@ it.for(["typed", "store", "lmdb"])(
     await runPhase("old sends a snapshot to new", () => cluster.restartFromSnapshot(1, newRelease));
     await runPhase("new leads, and old restores its backups", async () => {
       await cluster.lead(1);
+      await expectInputWaits([newClient, cluster.getNode(1)]);
+      await expectHandlersWait([oldClient, newClient, ...cluster.nodes]);
       await exchangeFiles();
       await expectRestore(oldRelease, await takeBackup(1));
       await expectRestore(oldRelease, await waitForContinuousBackup());
@@ -155,6 +163,7 @@ it.for(["typed", "store", "lmdb"])(
     await runPhase("new sends a snapshot to old", () => cluster.restartFromSnapshot(3, oldRelease));
     await runPhase("old leads and crashes, and new receives its calls and directory", async () => {
       await cluster.lead(3);
+      await expectInputWaits([newClient, cluster.getNode(1)]);
       await exchangeFiles();
       await cluster.verify();
       expect(await cluster.listVersions()).toEqual([2, 2, 2]);
@@ -169,6 +178,7 @@ it.for(["typed", "store", "lmdb"])(
         "version 3",
         async () => (await cluster.listVersions()).join() === "3,3,3",
       );
+      await expectOnlyNewClientReads(oldClient, newClient);
       await exchangeFiles();
     });
     await runPhase("a leader of the new version crashes under both clients", async () => {

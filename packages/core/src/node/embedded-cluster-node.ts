@@ -80,6 +80,10 @@ export class EmbeddedClusterNode extends ClusterNode implements EmbeddedNode {
     return this.#life.running?.diskMonitor.getNoSpaceReason(pendingBytes) ?? null;
   }
 
+  expectClusterVersion(version: number): void {
+    this.#life.expectRunning(true).group.expectClusterVersion(version);
+  }
+
   reportOverload(cause: string): void {
     this.#life.running?.alarmMonitor.reportOverload(cause);
   }

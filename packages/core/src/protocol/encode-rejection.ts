@@ -1,4 +1,4 @@
-import { encodeWithin } from "@octopii/common";
+import { encodeWithin, newValues } from "@octopii/common";
 import type { Codec } from "@octopii/rpc";
 import { defaultRejectionCode, isRejection, Rejection } from "../types/state-machine.ts";
 import { createStoredCodec } from "./stored-codec.ts";
@@ -18,6 +18,7 @@ export const droppedRejection: EncodedRejection = {
 type Fields = Partial<Pick<Rejection, "code" | "data">>;
 
 const fieldsCodec: Codec<Fields> = createStoredCodec();
+const opaqueCodec: Codec<Fields> = createStoredCodec({ opaqueTemporal: true });
 /** Fits into the 16 KiB of an RPC error's details. */
 const maxFieldsBytes = 15 * 1024;
 
@@ -25,16 +26,20 @@ const maxFieldsBytes = 15 * 1024;
  * A rejection often quotes the command's input. If data that cannot be sent were an error, a caller
  * could halt every replica with one large input. Such data is therefore omitted, for local callers
  * too, and the message says so. The note is constant, because replicas compare their results.
+ * @param allowsNewValues - False while a replica may run a release that omits data with one of the
+ *   {@link newValues}.
  */
-export function encodeRejection(rejection: Rejection): EncodedRejection {
+export function encodeRejection(rejection: Rejection, allowsNewValues = true): EncodedRejection {
   // A subclass's field, such as `code = 404`, bypasses the constructor's check. Decoding it would
   // then throw, which halts every replica of a typed machine.
   const code = String(rejection.code ?? defaultRejectionCode);
   const message = String(rejection.message);
   const { data } = rejection;
   if (code === defaultRejectionCode && data === undefined) return { rejection: message };
+  const { count } = newValues;
   const fields = tryEncode({ code, data });
-  if (fields !== undefined) return { rejection: message, fields };
+  const isReadable = allowsNewValues || newValues.count === count;
+  if (fields !== undefined && isReadable) return { rejection: message, fields };
   const note = `The rejection's data was omitted. Use plain data, of at most ${maxFieldsBytes} bytes with the code.`;
   return { rejection: `${message} (${note})`, fields: tryEncode({ code }) };
 }
@@ -43,6 +48,10 @@ export function decodeRejection({ rejection, fields }: EncodedRejection): Reject
   // Decode a copy, because the caller may modify the byte arrays in its data.
   return new Rejection(rejection, fields && fieldsCodec.decode(new Uint8Array(fields)));
 }
+
+/** For a replica, which encodes the rejection again, and may not know the time zones in its data. */
+export const decodeOpaqueRejection = ({ rejection, fields }: EncodedRejection): Rejection =>
+  new Rejection(rejection, fields && opaqueCodec.decode(fields));
 
 /** Returns a rejection as a remote caller receives it: of the base class, with its own data. */
 export const copyRejection = (rejection: Rejection): Rejection =>

@@ -89,14 +89,7 @@ export class Proposer {
   /** @throws {CoreError} `UNAVAILABLE` unless this node has applied the record of `version`. */
   expectClusterVersion(version: number): void {
     const parts = this.#life.expectReady(!this.#context.retryTimers.isClosed);
-    if (parts.group.addressBook.version.current >= version) return;
-    const older = parts.listOlderMembers(version);
-    const remedy =
-      older.length === 0
-        ? "Every member supports it, so retry shortly."
-        : `These members are down or run an older release of Octopii: ${older.join(", ")}. Upgrade and start them.`;
-    const message = `The call needs cluster version ${Number(version)}. ${remedy}`;
-    throw new CoreError("OCTOPII_UNAVAILABLE", message);
+    parts.group.expectClusterVersion(version);
   }
 
   #checkAddressee(stateMachine: string | undefined): void {

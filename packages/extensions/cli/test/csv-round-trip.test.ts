@@ -7,7 +7,7 @@ import { expect, it } from "vitest";
 import { readCsvHeader } from "../src/data/csv-header.ts";
 import { CsvLayout } from "../src/data/csv-layout.ts";
 import { readLines } from "../src/data/read-import.ts";
-import type { FieldType, RecordMapping } from "../src/data/records.ts";
+import type { RecordMapping } from "../src/data/records.ts";
 import { requireTypes } from "../src/data/require-types.ts";
 import { temporaryDirectory } from "./support/directories.ts";
 
@@ -23,11 +23,13 @@ const plainValues = {
   bigint: fc.bigInt(),
   boolean: fc.boolean(),
   date,
+  Instant: date.map((one) => one.toTemporalInstant()),
+  Duration: fc.integer().map((milliseconds) => Temporal.Duration.from({ milliseconds })),
 };
 const oddValue = fc.constantFrom(Number.NaN, -Infinity, -0, undefined, "\ud800", new Date(-8e15));
 const anyValue = fc.oneof(...Object.values(plainValues), oddValue, fc.constant(null));
 const values = { ...plainValues, json: fc.array(anyValue, { maxLength: 2 }) };
-const column = fc.tuple(text, fc.constantFrom(...(Object.keys(values) as FieldType[])));
+const column = fc.tuple(text, fc.constantFrom(...(Object.keys(values) as (keyof typeof values)[])));
 const columns = fc.uniqueArray(column, { selector: ([name]) => name, maxLength: 3 });
 const toRows = (row: fc.Arbitrary<Row>) => fc.array(row, { minLength: 1, maxLength: 3 });
 

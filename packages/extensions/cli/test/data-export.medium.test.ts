@@ -52,7 +52,7 @@ describe("the tables of modules", () => {
     for (const source of [app.admin, app.reader, ["--backup", backup]]) {
       const { stdout, stderr } = await octopii("data", "export", "-", ...source);
       const [{ $export: header }, ...rows] = parseLines(stdout);
-      expect(header).toMatchObject({ format: 1, store: "app", version: 1 });
+      expect(header).toMatchObject({ format: 2, store: "app", version: 1 });
       expect(header.clusterId).toBe((await client.describe()).clusterId);
       expect(header.tables).toContain("sessions");
       expect(header.omitted).toContainEqual({ table: "kv", reason: "belongs to a module" });

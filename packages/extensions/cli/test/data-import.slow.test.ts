@@ -128,7 +128,7 @@ it("keeps a row that appears after the validation", async () => {
 it.for([
   [{ store: "blog" }, "export of the store blog"],
   [{ version: 9 }, "Deploy version 9 first"],
-  [{ format: 2 }, "has format 2"],
+  [{ format: 3 }, "has format 3"],
   [{ revision: "1" }, "The header needs"],
 ] as const)("refuses an export with the header %j", async ([change, message]) => {
   expect(await run([header(change), thing("refused", 1)])).toMatchObject(failure(message));

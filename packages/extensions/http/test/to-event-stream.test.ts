@@ -1,5 +1,6 @@
 import { defineStore, StoreError, table } from "@octopii/store";
 import { testStore } from "@octopii/store/testing";
+import { temporalValues } from "@octopii/test-helpers/temporal-values";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { toEventStream } from "../src/index.ts";
 
@@ -23,6 +24,14 @@ describe("toEventStream", () => {
       'event: error\nretry: 500\ndata: {"code":"OCTOPII_CLOSED","outcome":"failed"}',
       "",
     ]);
+  });
+
+  it("sends each class of Temporal as its ISO 8601 text", async () => {
+    const query = createQuery([temporalValues], new StoreError("OCTOPII_CLOSED", ""));
+    const texts = Object.entries(temporalValues).map(
+      ([type, value]) => `"${type}":"${value.toString()}"`,
+    );
+    expect(await toEventStream(query).text()).toContain(`data: {${texts.join()}}\n\n`);
   });
 
   it("sends the whole of a value that has a field named result", async () => {

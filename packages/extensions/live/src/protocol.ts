@@ -4,6 +4,12 @@
  * of one revision, each a `Line` as JSON. To add a query, the browser replaces the stream. A
  * request is complete in itself, so any server can take the next.
  */
+import {
+  parseTemporal,
+  type TemporalType,
+  temporalTypes,
+  toTemporalText,
+} from "@octopii/common/temporal-text";
 import { parse, stringify } from "devalue";
 
 /** The path of a tRPC procedure, and its encoded input. */
@@ -52,12 +58,19 @@ const reduceEntries = (value: unknown) =>
   Object.hasOwn(value, "__proto__") &&
   Object.entries(value);
 
+/** devalue uses `toString()`, which changes some values, and refuses a zone's former offset. */
+function reduceTemporal(value: unknown): [TemporalType, string] | undefined {
+  const temporal = toTemporalText(value);
+  return temporal && [temporal.type, temporal.text];
+}
+const reviveTemporal = ([type, text]: [TemporalType, string]) => parseTemporal({ type, text });
+
 /** Encodes any value that a table accepts, with its type. */
 export const encodeValue = (value: unknown): string =>
-  stringify(value, { View: reduceView, Entries: reduceEntries });
+  stringify(value, { View: reduceView, Entries: reduceEntries, Temporal: reduceTemporal });
 
 export const decodeValue = (text: string): unknown =>
-  parse(text, { View: reviveView, Entries: Object.fromEntries });
+  parse(text, { View: reviveView, Entries: Object.fromEntries, Temporal: reviveTemporal });
 
 /**
  * Encodes an input as JSON, in which each array starts with the name of a type. A server decodes
@@ -78,6 +91,8 @@ function toTagged(value: unknown): unknown {
   if (value instanceof Map) return ["Map", ...Array.from(value, toTagged)];
   if (value instanceof Set) return ["Set", ...Array.from(value, toTagged)];
   if (Array.isArray(value)) return ["Array", ...Array.from(value, toTagged)];
+  const temporal = reduceTemporal(value);
+  if (temporal !== undefined) return temporal;
   if (![Object.prototype, null].includes(Object.getPrototypeOf(value)))
     throw new TypeError(
       `An input cannot contain the type ${value.constructor.name}. Pass plain data.`,
@@ -104,6 +119,7 @@ function fromTagged(value: unknown): unknown {
     if (type === "BigInt") return BigInt(text);
     // oxlint-disable-next-line no-restricted-globals -- This reads no clock.
     if (type === "Date") return new Date(Number(text));
+    if (temporalTypes.includes(type)) return reviveTemporal([type, text]);
   }
   const items = value.slice(1);
   if (type === "Uint8Array" && items.every(Number.isInteger)) return Uint8Array.from(items);

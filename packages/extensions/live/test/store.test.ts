@@ -2,12 +2,18 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineStore, startNode, table } from "@octopii/store";
+import {
+  otherTemporalValues,
+  spellOut,
+  temporalValues,
+} from "@octopii/test-helpers/temporal-values";
 import { QueryClient, QueryObserver } from "@tanstack/query-core";
 import { initTRPC } from "@trpc/server";
 import { expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { createLiveClient } from "../src/client/index.ts";
 import { createLiveHandler } from "../src/index.ts";
+import { decodeInput, encodeInput } from "../src/protocol.ts";
 import { url } from "./support.ts";
 
 const row = {
@@ -16,8 +22,14 @@ const row = {
   numbers: [Number.NaN, -Infinity, 0.1],
   absent: undefined,
   text: "\ud800\n\u2028data: 🐙",
-  views: [new Uint8Array([1]), new Float64Array([0.5]), new BigInt64Array([-1n])],
+  views: [
+    new Uint8Array([1]),
+    Float16Array.of(1.5),
+    new Float64Array([0.5]),
+    new BigInt64Array([-1n]),
+  ],
   keys: JSON.parse('{"__proto__":{"a":1},"constructor":2,"toJSON":3}') as object,
+  times: [temporalValues, otherTemporalValues],
 };
 
 const store = defineStore({
@@ -67,10 +79,16 @@ it("delivers a table's values with their types, until the query rejects", async 
   expectTypeOf(data?.found).toEqualTypeOf<typeof row | undefined>();
   expectTypeOf(live.row.queryOptions).parameters.toEqualTypeOf<[Date]>();
   expect(data).toEqual({ found: row, since: new Date(2) });
+  expect(spellOut(data?.found.times)).toEqual(spellOut(row.times));
   expect(Object.entries(data?.found.keys ?? {})).toEqual(Object.entries(row.keys));
 
   await node.commands.revoke("ada");
   await expect
     .poll(() => observer.getCurrentResult())
     .toMatchObject({ data: undefined, error: { code: "REVOKED" } });
+});
+
+it("sends each class of Temporal as an input", () => {
+  expect(spellOut(decodeInput(encodeInput(row.times)))).toEqual(spellOut(row.times));
+  expect(() => decodeInput('["Instant","yesterday"]')).toThrow("not a valid Temporal.Instant");
 });

@@ -2,19 +2,28 @@ import { createWriteStream, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineStore, restoreNode, startNode, table } from "@octopii/store";
+import {
+  otherTemporalValues,
+  spellOut,
+  temporalValues,
+} from "@octopii/test-helpers/temporal-values";
 import { expect, it, onTestFinished } from "vitest";
 import { lmdbEngine } from "../src/index.ts";
 
+const times = [temporalValues, otherTemporalValues];
+
 const store = defineStore({
   name: "counting",
-  tables: { count: table<number>() },
+  tables: { count: table<number>(), times: table<typeof times>() },
   commands: {
     add({ db, revision }) {
       const count = (db.count.get("n") ?? 0) + 1;
       db.count.set("n", count);
+      db.times.set(`${count}`, times);
       return { count, revision };
     },
   },
+  queries: { first: ({ db }) => db.times.get("1") },
 });
 
 it("restores a backup into LMDB, and resumes from it after a restart", {
@@ -40,6 +49,7 @@ it("restores a backup into LMDB, and resumes from it after a restart", {
     const node = await startNode(store, getOptions(name));
     try {
       const result = await node.commands.add();
+      expect(spellOut(await node.queries.first())).toEqual(spellOut(times));
       if (isBackedUp) await node.backup(createWriteStream(path));
       // Neither the backup nor a restart after it compacts the old node's log.
       if (name === "old") expect(node.cluster.status().snapshotIndex).toBe(0);

@@ -83,6 +83,7 @@ export {
 } from "./definition/store.ts";
 export type { Entry, Index, Key, Page, ReadonlyTable, Table } from "./definition/table.ts";
 export { missing } from "./definition/table.ts";
+export type { TemporalValue } from "./definition/temporal-value.ts";
 export type { Tracing } from "./definition/tracing.ts";
 export type { Change, Watch, WatchProgress } from "./definition/watch.ts";
 export { createStoreNode } from "./node/create-store-node.ts";

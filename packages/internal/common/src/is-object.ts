@@ -13,3 +13,7 @@ export function isObject(value: unknown): value is UnknownObject {
 export function objectOrEmpty(value: unknown): UnknownObject {
   return isObject(value) ? value : {};
 }
+
+/** Whether `value` comes from `JSON.rawJSON()`. The type declarations lack that function. */
+export const isRawJson = (value: unknown): boolean =>
+  (JSON as JSON & { isRawJSON(value: unknown): boolean }).isRawJSON(value);

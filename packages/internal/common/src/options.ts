@@ -1,4 +1,5 @@
 import type { InvalidOption, OptionTable, Rule, Rules } from "@octopii/interfaces";
+import { getTemporalType, TemporalText } from "./temporal-text.ts";
 
 export type { OptionTable, Rule, Rules };
 
@@ -208,5 +209,9 @@ export function formatValue(value: unknown): string {
   if (value instanceof Uint8Array) return "a Uint8Array";
   if (typeof value === "function") return "a function";
   if (typeof value !== "object" || value === null) return String(value);
+  const temporal = value instanceof TemporalText ? value.type : getTemporalType(value);
+  if (temporal === "Duration")
+    return 'a Temporal.Duration (for a number, call total("milliseconds"))';
+  if (temporal !== undefined) return `a Temporal.${temporal}`;
   return Array.isArray(value) ? "an array" : "an object";
 }

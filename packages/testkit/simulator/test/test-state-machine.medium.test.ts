@@ -232,3 +232,23 @@ it("passes a rejection's code to write(), and compares its data between replicas
   await expect(test).rejects.toThrow("equal replicas");
   expect([...codes]).toEqual(["FULL"]);
 });
+
+it("compares states that consist of Temporal values", async () => {
+  const clock = defineStateMachine({
+    name: "clock",
+    state: { at: new Temporal.Instant(0n) },
+    commands: {
+      advance(state) {
+        state.at = state.at.add({ hours: 1 });
+      },
+    },
+    queries: { read: (state) => state },
+  });
+  const tested = testStateMachine({
+    create: clock.create,
+    commands: 20,
+    write: (target) => clock.client(target).advance(),
+    read: (target) => clock.client(target).read(),
+  });
+  expect(await tested).toEqual({ accepted: 20, rejected: 0 });
+});

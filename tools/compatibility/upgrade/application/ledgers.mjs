@@ -4,17 +4,28 @@ import * as store from "@octopii/store";
 
 const listNumbers = ({ from, to }) => Array.from({ length: to - from }, (_, at) => from + at);
 
+/** Releases before cluster version 3 cannot read these. The handlers create them on the leader. */
+export const newValues = {
+  instant: new Temporal.Instant(1n),
+  halves: Float16Array.of(1.5),
+};
+
 const typedLedger = core.defineStateMachine({
   name: "ledger",
-  state: { rows: new Map() },
+  state: { rows: new Map(), note: null },
   commands: {
     append(state, rows) {
       const first = state.rows.size;
       for (const row of rows) state.rows.set(state.rows.size, row);
       return first;
     },
+    setNote(state, input) {
+      state.note = input ?? newValues.instant;
+    },
+    give: (_state, name) => newValues[name],
   },
   queries: {
+    getNote: (state) => state.note,
     count: (state) => state.rows.size,
     read: (state, range) => listNumbers(range).map((number) => state.rows.get(number)),
   },
@@ -22,7 +33,7 @@ const typedLedger = core.defineStateMachine({
 
 const storeLedger = store.defineStore({
   name: "ledger",
-  tables: { rows: store.table(), counts: store.table() },
+  tables: { rows: store.table(), counts: store.table(), notes: store.table() },
   commands: {
     append({ db }, rows) {
       const first = db.counts.get("rows") ?? 0;
@@ -30,8 +41,11 @@ const storeLedger = store.defineStore({
       db.counts.set("rows", first + rows.length);
       return first;
     },
+    setNote: ({ db }, input) => db.notes.set("note", input ?? newValues.instant),
+    give: (_context, name) => newValues[name],
   },
   queries: {
+    getNote: ({ db }) => db.notes.get("note") ?? null,
     count: ({ db }) => db.counts.get("rows") ?? 0,
     read: ({ db }, range) => listNumbers(range).map((number) => db.rows.get(number)),
   },
@@ -46,6 +60,9 @@ const bindTyped = (target) => ({
 
 const bindStore = (target) => ({
   append: target.commands.append,
+  setNote: target.commands.setNote,
+  give: target.commands.give,
+  getNote: target.queries.getNote,
   count: target.queries.count,
   read: target.queries.read,
   async *followCount() {

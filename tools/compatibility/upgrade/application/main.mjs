@@ -6,7 +6,7 @@ import { Session } from "node:inspector";
 import { buffer } from "node:stream/consumers";
 import { listBackups } from "@octopii/backup";
 import { createSecret, loadSecret } from "@octopii/certificates";
-import { ledgers } from "./ledgers.mjs";
+import { ledgers, newValues } from "./ledgers.mjs";
 
 /** No call may fail, even if a failover is slow on a busy machine. */
 const patient = { timeoutMs: 60_000 };
@@ -14,6 +14,9 @@ const pageRows = 1_000;
 let ledger;
 
 let liveCount = 0;
+
+/** IPC cannot carry a Temporal value. */
+const describe = (value) => value && `${value.constructor.name} ${value.toString()}`;
 
 const operations = {
   async start(kind, options) {
@@ -30,6 +33,10 @@ const operations = {
   callNode: (method, ...args) => ledger.node[method](...args),
   append: (rows, options) => ledger.append(rows, { ...patient, ...options }),
   count: () => ledger.count(undefined, patient),
+  sendNewValue: (options) => ledger.setNote(newValues.instant, options),
+  storeNewValue: (options) => ledger.setNote(null, options),
+  getNewValue: async (name, options) => describe(await ledger.give(name, options)),
+  getNote: async () => describe(await ledger.getNote(undefined, patient)),
   putFile: (name, bytes) => ledger.files.put(name, bytes, patient),
 
   async hashFiles(names) {

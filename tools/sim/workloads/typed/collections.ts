@@ -7,6 +7,7 @@ interface Row {
 export interface Collections {
   nextId: number;
   changedAt: Date;
+  times: { due: Temporal.ZonedDateTime; last: (Temporal.Instant | Temporal.Duration)[] };
   map: Map<number, Row>;
   set: Set<string>;
   object: Record<string, Row>;
@@ -16,6 +17,7 @@ export interface Collections {
 export const createCollections = (): Collections => ({
   nextId: 0,
   changedAt: new Date(0),
+  times: { due: new Temporal.ZonedDateTime(0n, "Africa/Monrovia"), last: [] },
   map: new Map(),
   set: new Set(),
   object: {},
@@ -39,6 +41,14 @@ const toKey = (id: number): string => (id % 3 === 0 ? String(1_000_000 - id) : `
 export function changeCollections(all: Collections, step: number, extraItems: number): void {
   const { map, set, object, array } = all;
   all.changedAt.setTime(all.changedAt.getTime() + step);
+  const { times } = all;
+  // Some writes only read the value, and so must leave it as it is.
+  if (step % 4 > 0) times.due = times.due.add({ days: step, nanoseconds: 1 });
+  times.last = [
+    times.due.toInstant(),
+    Temporal.Duration.from({ hours: step }),
+    ...times.last.slice(0, 2),
+  ];
   const isPeak = step >= peak.from && step < peak.to;
   const size = (sizes[step % sizes.length] as number) + (isPeak ? extraItems : 0);
   for (let left = Math.min(size - array.length, maxResizeItems); left > 0; left--) {
@@ -81,11 +91,13 @@ function editItem({ map, set, object, array }: Collections, index: number, step:
 export const formatCollections = ({
   nextId,
   changedAt,
+  times,
   map,
   set,
   object,
   array,
-}: Collections): string => JSON.stringify([nextId, changedAt, [...map], [...set], object, array]);
+}: Collections): string =>
+  JSON.stringify([nextId, changedAt, times, [...map], [...set], object, array]);
 
 /** Returns a function that formats plain JavaScript collections after a number of writes. */
 export function createCollectionsModel(extraItems: number): (writes: number) => string {

@@ -7,7 +7,7 @@ import { absent } from "../../../../packages/internal/typed-state/src/index.ts";
 import { PartJoiner } from "../../../../packages/internal/typed-state/src/state/snapshot-parts.ts";
 import { cborCodec } from "../../../../packages/rpc/src/index.ts";
 
-const partCodec = cborCodec({ trusted: true });
+const partCodec = cborCodec({ trusted: true, opaqueTemporal: true });
 
 /** Reads the replicated state from a snapshot, because a query needs code of the same version. */
 export function readState(machine: StateMachine): unknown {

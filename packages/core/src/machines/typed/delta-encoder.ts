@@ -1,4 +1,4 @@
-import { NativeDate } from "@octopii/common";
+import { NativeDate, newValues, TemporalText } from "@octopii/common";
 import type { Codec } from "@octopii/rpc";
 
 /** The first bytes of CBOR's items (RFC 8949 §3). */
@@ -28,7 +28,7 @@ const maxShortLength = 48;
 
 /**
  * Encodes a delta as CBOR in one pass. The codec takes two, because it first copies and checks its
- * input, but most deltas have only nested arrays, primitives, dates and bytes. A delta with any
+ * input, but most deltas have only nested arrays, primitives, times and bytes. A delta with any
  * other value, or a very large or deep one, goes to the codec as a whole.
  */
 export class DeltaEncoder {
@@ -83,6 +83,10 @@ export class DeltaEncoder {
       if (Math.round(seconds * 1_000) !== value.getTime()) return false;
       this.#buffer[this.#end++] = heads.date;
       this.#writeNumber(seconds);
+    } else if (value instanceof TemporalText) {
+      newValues.count++;
+      this.#writeHead(heads.tag, value.tag);
+      return this.#write(value.text, depth);
     } else if (simpleValues.includes(value))
       this.#writeHead(heads.simple, 20 + simpleValues.indexOf(value));
     else return false;

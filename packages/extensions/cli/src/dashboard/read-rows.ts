@@ -1,3 +1,4 @@
+import { getTemporalType } from "@octopii/common";
 import type { RowQuery, ShownPage } from "@octopii/dashboard";
 import type { AdminClient, Row, RowSelection } from "@octopii/store/admin";
 import { parseKey, parseValue, showKey, toJson } from "../data/json.ts";
@@ -71,6 +72,8 @@ function parseLike(text: string, sample: unknown): unknown {
     return /^["{]|^null$/.test(text) && isJson(text) ? parseValue(text) : text;
   if (/^["[{]|^null$/.test(trimmed)) return isJson(trimmed) ? parseValue(trimmed) : text;
   if (sample instanceof Date) return parseValue(JSON.stringify({ $date: trimmed }));
+  const type = getTemporalType(sample);
+  if (type !== undefined) return parseValue(JSON.stringify({ [`$Temporal.${type}`]: trimmed }));
   if (typeof sample === "bigint" && /^-?\d+$/.test(trimmed)) return BigInt(trimmed);
   if (typeof sample === "number" && /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(trimmed))
     return Number(trimmed);

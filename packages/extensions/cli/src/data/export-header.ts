@@ -2,10 +2,15 @@ import type { Row, StoreDescription, TableDescription } from "@octopii/store/adm
 import { systemClock } from "@octopii/system";
 import { showValue } from "./json.ts";
 
+/**
+ * The version of the file format. Format 1 lacks the tags of Temporal values and of `Float16Array`,
+ * which its reader would import as plain objects.
+ */
+export const exportFormat = 2;
+
 /** Says where the rows of an export came from. The first line is `{"$export": HEADER}`. */
 export interface ExportHeader {
-  /** The version of the file format. */
-  readonly format: 1;
+  readonly format: typeof exportFormat;
   /** The name of the store. */
   readonly store: string;
   /** The schema version of the rows. */
@@ -30,7 +35,7 @@ export function createExportHeader(
   tables: readonly string[],
 ): ExportHeader {
   return {
-    format: 1,
+    format: exportFormat,
     store: store.name,
     version: store.version,
     revision: store.revision,

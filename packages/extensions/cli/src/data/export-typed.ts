@@ -16,6 +16,7 @@ import {
   warnOfFiles,
   writeItems,
 } from "./export-file.ts";
+import { exportFormat } from "./export-header.ts";
 import { showValue } from "./json.ts";
 import { type StateLine, splitState } from "./split-state.ts";
 
@@ -56,7 +57,7 @@ async function writeState(path: string, backup: BackupInfo, run: Export): Promis
   progress.show("Reading the state");
   const { state, version, fields } = await decodeTypedState(readState(path, signal));
   const createdAt = new Date(systemClock.wallTime()).toISOString();
-  const header = { format: 1, stateMachine, version, index, cluster, createdAt };
+  const header = { format: exportFormat, stateMachine, version, index, cluster, createdAt };
   const formatter: Formatter<StateLine> = {
     head: `${showValue({ $export: header })}\n`,
     formatItem: formatStateLine,

@@ -2,7 +2,7 @@
 // its tag, such as {"$date": "2030-01-01T00:00:00.000Z"}.
 
 import { types } from "node:util";
-import { describeCause } from "@octopii/common";
+import { describeCause, parseTemporal, temporalTypes, toTemporalText } from "@octopii/common";
 import type { Key } from "@octopii/store";
 import { inputError } from "../errors.ts";
 import { escapeText, truncate } from "../terminal/text.ts";
@@ -28,6 +28,7 @@ const typedArrayClasses = [
   Int16Array,
   Uint32Array,
   Int32Array,
+  Float16Array,
   Float32Array,
   Float64Array,
   BigInt64Array,
@@ -68,6 +69,13 @@ const tags = new Map<string, Tag>([
       read: (item) => (isRecord(item) ? mapValues(item, fromJson) : invalid),
     },
   ],
+  ...temporalTypes.map((type): [string, Tag] => [
+    `$Temporal.${type}`,
+    {
+      expected: "the result of its toString(), in quotes",
+      read: (text) => (typeof text === "string" ? parseTemporal({ type, text }) : invalid),
+    },
+  ]),
   ...typedArrayClasses.map((Class): [string, Tag] => [
     `$${Class.name}`,
     {
@@ -92,6 +100,8 @@ export function toJson(value: unknown): JsonValue {
     return { [`$${value[Symbol.toStringTag]}`]: Array.from(value as Iterable<unknown>, toJson) };
   if (types.isSet(value)) return { $set: Array.from(value, toJson) };
   if (types.isMap(value)) return { $map: Array.from(value, toJson) };
+  const temporal = toTemporalText(value);
+  if (temporal !== undefined) return { [`$Temporal.${temporal.type}`]: temporal.text };
   const fields = mapValues(value, toJson);
   return findTag(fields) === undefined ? fields : { $object: fields };
 }
@@ -99,6 +109,7 @@ export function toJson(value: unknown): JsonValue {
 /**
  * Converts parsed JSON to the value that it stands for.
  * @throws {CliError} `INVALID_INPUT` if the content of a tag is invalid.
+ * @throws {RangeError} if it is not the text of a Temporal value.
  */
 export function fromJson(json: unknown): unknown {
   if (Array.isArray(json)) return json.map(fromJson);

@@ -2,6 +2,7 @@
 // the application expects another type would corrupt its logic without an error. Unless a schema
 // decides, the user has to state the type of each field that may be more than text.
 
+import { getTemporalType } from "@octopii/common";
 import { inputError } from "../errors.ts";
 import { escapeText } from "../terminal/text.ts";
 import type { CsvHeader } from "./csv-header.ts";
@@ -89,7 +90,7 @@ function findStoredTypes(samples: TargetTable["samples"]): Map<string, FieldType
   for (const sample of samples)
     for (const [name, value] of Object.entries(sample)) {
       if (value === null || value === undefined || types.get(name) === "string") continue;
-      const objectType = value instanceof Date ? "date" : "json";
+      const objectType = value instanceof Date ? "date" : (getTemporalType(value) ?? "json");
       types.set(name, typeof value === "object" ? objectType : (typeof value as FieldType));
     }
   return new Map([...types].filter(([, type]) => type !== "string"));

@@ -1,3 +1,4 @@
+import { toTemporalText } from "@octopii/common";
 import type { Row } from "@octopii/store/admin";
 import { measureWidth, showTime, truncate } from "../terminal/text.ts";
 import { isRecord, showKey, showValue } from "./json.ts";
@@ -77,5 +78,7 @@ function showField(value: object, name: string): string {
 
 function showCell(value: unknown): string {
   if (value instanceof Date) return value.toISOString();
-  return typeof value === "string" ? showKey(value) : showValue(value);
+  return typeof value === "string"
+    ? showKey(value)
+    : (toTemporalText(value)?.text ?? showValue(value));
 }

@@ -41,7 +41,8 @@ function summarize(value: unknown): [kind: string, text: string] {
   const [[tag, content] = [], ...others] = Object.entries(value);
   if (others.length === 0 && tag === "$undefined") return ["object", "undefined"];
   if (others.length === 0 && (tag === "$bigint" || tag === "$number")) return ["number", content];
-  if (others.length === 0 && tag === "$date") return ["tag", content];
+  if (others.length === 0 && (tag === "$date" || tag?.startsWith("$Temporal.")))
+    return ["tag", content];
   return ["object", JSON.stringify(value)];
 }
 

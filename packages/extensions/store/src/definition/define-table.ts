@@ -9,9 +9,11 @@ import {
 import type { StandardSchema } from "@octopii/rpc";
 import { expiryRules, namePattern } from "./rules.ts";
 import type { ExpiryOptions, Key } from "./table.ts";
+import type { TemporalValue } from "./temporal-value.ts";
 
 /** The values of an indexed field. Null and a missing field are equal, and sort first. */
-export type IndexValue = string | number | boolean | Date | null | undefined;
+export type IndexValue =
+  string | number | boolean | Date | TemporalValue<"Instant" | "PlainDate"> | null | undefined;
 
 /** An index, as data. The cluster stores it, so that any leader can maintain the index. */
 export interface IndexDefinition {
@@ -39,7 +41,7 @@ export interface TableDefinition<Value = unknown, K extends Key = Key, Indexes =
 }
 
 /** Types whose properties cannot be indexed, so a field path does not descend into them. */
-type Opaque = IndexValue | bigint | ArrayBufferView | Iterable<unknown>;
+type Opaque = IndexValue | TemporalValue | bigint | ArrayBufferView | Iterable<unknown>;
 
 /** The paths of the fields that can be indexed, up to four levels deep. */
 export type FieldPath<Value, Depth extends unknown[] = []> = Depth["length"] extends 4

@@ -9,6 +9,7 @@ import type {
   Outcome,
 } from "@octopii/interfaces";
 import type { Key } from "./table.ts";
+import type { TemporalValue } from "./temporal-value.ts";
 
 /**
  * The codes of {@link StoreError}: those of `CallErrorCode`, such as `OCTOPII_TIMEOUT`, and
@@ -86,9 +87,20 @@ export function createRevisionError(
 export const isIndexBuilding = (error: unknown): boolean =>
   isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state !== "failed";
 
-/** Whether a call changed nothing, and succeeds once the leader's background work has ended. */
+/** Whether a call changed nothing, and succeeds once background work or an upgrade has ended. */
 export const mustWait = (error: unknown): boolean =>
-  isIndexBuilding(error) || isExpiryBacklog(error);
+  isIndexBuilding(error) || isExpiryBacklog(error) || isVersionWait(error);
+
+/** Whether a call has a value that some member cannot read. It succeeds once all are upgraded. */
+export const isVersionWait = (error: unknown): boolean =>
+  isStoreError(error, "OCTOPII_UNAVAILABLE") && error.details.reason === "clusterVersion";
+
+/** @param cause - Names the members to upgrade. */
+export const createVersionWaitError = (cause: unknown): StoreError =>
+  createUnavailableError(
+    `The command has a Temporal value or a Float16Array. ${getErrorMessage(cause)}`,
+    { details: { reason: "clusterVersion" } },
+  );
 
 /** Whether a scan met more expired rows than it may pass. It succeeds once they are deleted. */
 export const isExpiryBacklog = (error: unknown): boolean =>
@@ -129,7 +141,13 @@ export interface UniqueViolation<Table = string, Index = string> {
   readonly table: Table;
   readonly index: Index;
   /** The values of the index's fields. */
-  readonly values: readonly (string | number | boolean | Date)[];
+  readonly values: readonly (
+    | string
+    | number
+    | boolean
+    | Date
+    | TemporalValue<"Instant" | "PlainDate">
+  )[];
   /** The key of the row that already has them. */
   readonly key: Key;
 }

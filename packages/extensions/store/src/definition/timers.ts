@@ -1,3 +1,5 @@
+import type { TemporalValue } from "./temporal-value.ts";
+
 /** The key and due time of a timer. Give either `afterMs` or `at`. */
 export type TimerOptions = {
   readonly key: string;
@@ -8,7 +10,11 @@ export type TimerOptions = {
   readonly reserved?: boolean | undefined;
 } & (
   | { readonly afterMs: number; readonly at?: undefined }
-  | { readonly at: number | Date; readonly afterMs?: undefined }
+  | {
+      /** A `Temporal.PlainDate` stands for the start of that day in UTC. */
+      readonly at: number | Date | TemporalValue<"Instant" | "PlainDate">;
+      readonly afterMs?: undefined;
+    }
 );
 
 /** How a leader retries a timer whose command throws. */

@@ -1,11 +1,16 @@
-import { boundsMs } from "@octopii/common";
+import { boundsMs, newValuesVersion } from "@octopii/common";
 import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
-import { isOverloadRefusal, StoreError } from "../definition/errors.ts";
+import { createVersionWaitError, isOverloadRefusal, StoreError } from "../definition/errors.ts";
 import type { HandlerStats, HandlerTotals } from "../definition/operations.ts";
 import { createNotLeaderError } from "../execution/executor/executor.ts";
 import { maxGuardedMs } from "../execution/executor/watchdog.ts";
 import { Admission } from "../execution/requests/admission.ts";
-import { type Batch, type BatchResponse, isPoll } from "../execution/requests/batch.ts";
+import {
+  type Batch,
+  type BatchResponse,
+  hasNewValues,
+  isPoll,
+} from "../execution/requests/batch.ts";
 import { getResponse, joinDuplicates } from "../execution/requests/join-duplicates.ts";
 import {
   findResponse,
@@ -241,7 +246,17 @@ export function serveCalls(parts: StoreParts, services: Services): Link {
   const { release } = releaseGate;
   return {
     open,
-    send: (request, timeoutMs) => gateway.send({ ...request, release }, timeoutMs),
+    send(request, timeoutMs) {
+      try {
+        // The leader may run a release that could not decode such an input.
+        if (request.calls.some(hasNewValues)) cluster.expectClusterVersion(newValuesVersion);
+      } catch (cause) {
+        return Promise.reject(
+          cluster.status().role === "stopped" ? cause : createVersionWaitError(cause),
+        );
+      }
+      return gateway.send({ ...request, release }, timeoutMs);
+    },
     reader: new DirectQueries(parts, runQuery, () => canQuery(release)),
   };
 }

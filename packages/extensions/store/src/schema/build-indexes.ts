@@ -143,7 +143,12 @@ function indexRow(
     writeRow(tx, table, rowKey, undefined);
     return true;
   }
-  const entries = toIndexEntries(table, index, rowKey, tx.getStructures(table).decode(stored));
+  const entries = toIndexEntries(
+    table,
+    index,
+    rowKey,
+    tx.getStructures(table).decodeOpaque(stored),
+  );
   return !(entries instanceof Error) && addEntries(tx, table, index, rowKey, entries) === null;
 }
 

@@ -1,5 +1,7 @@
 // All queries share one read-only view of each stored collection. The collection keeps it, so `===`
 // holds for two reads, a repeated scan creates nothing, and the view is freed with its row.
+
+import { TemporalText } from "@octopii/common";
 import type { List } from "../state/list.ts";
 import { refuseChange } from "../state/refuse-change.ts";
 import { StoredBytes } from "../state/stored-bytes.ts";
@@ -10,6 +12,7 @@ import { KeptView } from "./kept-view.ts";
 import { createKeyedView, findLostWrite, findNamedProperty } from "./keyed-views.ts";
 import { ListDraft } from "./list-draft.ts";
 import { checkLoans, Loan, openLoan } from "./loan.ts";
+import { openTemporal } from "./open-temporal.ts";
 import { createArrayView, createObjectView } from "./proxy-views.ts";
 import { createRowViews } from "./row-views.ts";
 import { TableDraft } from "./table-draft.ts";
@@ -99,6 +102,7 @@ const createRowView = createRowViews(openChild);
 /** Returns a view, or the handle of a {@link Loan}. */
 function createView(stored: object): object {
   if (stored instanceof StoredDate) return new DateLoan(stored).toHandle();
+  if (stored instanceof TemporalText) return openTemporal(stored);
   const kind = getKind(stored) as Kind;
   if (kind === kinds.map || kind === kinds.set) return new KeyedLoan(stored).toHandle();
   if (!(stored instanceof Tree)) return createRowView(stored);

@@ -1,7 +1,7 @@
 import { deepStrictEqual } from "node:assert";
 import { isDeepStrictEqual } from "node:util";
-import { aFunction, checkOptions, getErrorMessage, integer } from "@octopii/common";
-import { isRejection, Rejection, type StateMachine } from "@octopii/core";
+import { aFunction, checkOptions, getErrorMessage, integer, revealTemporal } from "@octopii/common";
+import { cloneState, isRejection, Rejection, type StateMachine } from "@octopii/core";
 import { listBatchProblems } from "@octopii/core/internal";
 import { createRandom, type SeededRandom } from "@octopii/testing";
 import { differences, withDifference } from "../io/other-environments.ts";
@@ -101,7 +101,7 @@ class MachineTest {
       outcomes.push(outcome);
       states.push(await replica.read());
       if (outcome instanceof Uint8Array) return outcome.slice();
-      const { message, ...options } = structuredClone(outcome);
+      const { message, ...options } = cloneState(outcome);
       throw new Rejection(message, options);
     };
     states.push(await replica.read());
@@ -133,7 +133,8 @@ class MachineTest {
           const { index } = replica;
           // Only the commands see the difference, because a query may use the clock.
           const outcomes = await withDifference(difference, () => replica.apply(maxBatchCommands));
-          deepStrictEqual(outcomes, this.#recording.outcomes.slice(index, replica.index));
+          const expected = this.#recording.outcomes.slice(index, replica.index);
+          deepStrictEqual(revealTemporal(outcomes), revealTemporal(expected));
           await replica.expectState();
         }
       });

@@ -45,6 +45,7 @@ export class Structures {
   readonly #list: readonly Fields[];
   readonly #isTrusted: boolean;
   #codec: CborCodec<unknown> | undefined;
+  #opaqueCodec: CborCodec<unknown> | undefined;
   /** The keys of the rows that had fields without a structure, by those fields. */
   #candidates = new Map<string, Set<string>>();
   /** The last result of {@link append}. */
@@ -81,6 +82,15 @@ export class Structures {
     return this.#getCodec().decode(withoutExpiry(stored));
   }
 
+  /**
+   * Like {@link decode}, but leaves each Temporal value as its text. An index, an expiry and a
+   * watch must also work for a row whose time zone this node does not know.
+   */
+  decodeOpaque(stored: Uint8Array): unknown {
+    this.#opaqueCodec ??= this.#createCodec(true);
+    return this.#opaqueCodec.decode(withoutExpiry(stored));
+  }
+
   /** @throws unless a trusted list may decode the value of the row. */
   validate(stored: Uint8Array): void {
     this.#getCodec().validate(withoutExpiry(stored));
@@ -93,7 +103,7 @@ export class Structures {
   expand(stored: Uint8Array): Uint8Array {
     let value = withoutExpiry(stored);
     try {
-      if (this.#list.length > 0) value = encodeValue(this.decode(stored));
+      if (this.#list.length > 0) value = encodeValue(this.decodeOpaque(stored));
     } catch {
       // The row is invalid. The receiver validates the unchanged bytes, and reports the error.
     }
@@ -125,12 +135,17 @@ export class Structures {
   }
 
   #getCodec(): CborCodec<unknown> {
-    this.#codec ??= createStoredCodec({
+    this.#codec ??= this.#createCodec(false);
+    return this.#codec;
+  }
+
+  #createCodec(opaqueTemporal: boolean): CborCodec<unknown> {
+    return createStoredCodec({
       ...valueLimits,
+      opaqueTemporal,
       trusted: this.#isTrusted,
       structures: { list: this.#list, select: (fields) => this.#select(fields) },
     });
-    return this.#codec;
   }
 
   #select(fields: Fields): number {

@@ -2,7 +2,7 @@ import { formatValue } from "@octopii/common";
 import { createValueError } from "../../definition/errors.ts";
 import type { Key } from "../../definition/table.ts";
 import { encodeKey, endOfKeys, numberTag, stringTag, tupleTag } from "../encoding/keys.ts";
-import { dateTag, falseTag, trueTag } from "./index-entries.ts";
+import { dateTag, falseTag, instantTag, plainDateTag, trueTag } from "./index-entries.ts";
 
 /** A type of key or indexed value. Its encodings start with a tag in `from <= tag < to`. */
 interface FieldType {
@@ -20,7 +20,9 @@ export const typesByTag: ReadonlyMap<string, FieldType> = new Map([
   [tupleTag, { name: "tuple", from: tupleTag, to: falseTag }],
   [falseTag, booleanType],
   [trueTag, booleanType],
-  [dateTag, { name: "date", from: dateTag, to: endOfKeys }],
+  [dateTag, { name: "date", from: dateTag, to: instantTag }],
+  [instantTag, { name: "Temporal.Instant", from: instantTag, to: plainDateTag }],
+  [plainDateTag, { name: "Temporal.PlainDate", from: plainDateTag, to: endOfKeys }],
 ]);
 
 /** One value of a bound, which is compared with the rows whose positions start with `head`. */
@@ -56,7 +58,8 @@ export function addBoundFields(
 /** Returns the offset of the next tag. For a tuple, that is the tag of its first element. */
 function skipValue(encoded: string, at: number): number {
   if (encoded[at] === stringTag) return encoded.indexOf("\0", at) + 1;
-  if (encoded[at] === dateTag) return skipValue(encoded, at + 1);
+  if (encoded[at] === dateTag || encoded[at] === plainDateTag) return skipValue(encoded, at + 1);
+  if (encoded[at] === instantTag) return skipValue(encoded, skipValue(encoded, at + 1));
   return encoded[at] === numberTag ? at + 9 : at + 1;
 }
 

@@ -1,5 +1,12 @@
 import { types } from "node:util";
-import { forbidPromises, hasFields, type Issue, isKept, type Path } from "@octopii/common";
+import {
+  forbidPromises,
+  getTemporalType,
+  hasFields,
+  type Issue,
+  isKept,
+  type Path,
+} from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.ts";
 import { runSchema } from "../../definition/validate.ts";
@@ -239,6 +246,6 @@ const copyValue = (value: unknown): unknown =>
 function mayBeTime(value: unknown): boolean {
   if (typeof value === "string") return /\d{4}-\d\d|\d\d:\d\d|\d\/\d{4}|\d{10}/.test(value);
   if (typeof value === "number" || typeof value === "bigint") return value >= 1e9;
-  if (/^\[object Temporal\.(?!Duration)/.test(Object.prototype.toString.call(value))) return true;
+  if (getTemporalType(value) !== undefined) return getTemporalType(value) !== "Duration";
   return types.isDate(value) || (hasFields(value) && Object.values(value).some(mayBeTime));
 }

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { types } from "node:util";
-import { formatValue } from "@octopii/common";
+import { formatValue, getTemporalType, parseTemporal, TemporalText } from "@octopii/common";
 import type { IndexValue } from "../../definition/define-table.ts";
 import {
   createTooLargeError,
@@ -45,6 +45,10 @@ const nullTag = "\0";
 export const falseTag = "\x04";
 export const trueTag = "\x05";
 export const dateTag = "\x06";
+/** Followed by two numbers: the milliseconds since the epoch, and the remaining nanoseconds. */
+export const instantTag = "\x07";
+/** Followed by one number: the digits YYYYMMDD in the ISO calendar. */
+export const plainDateTag = "\x08";
 
 /** Limits for one row in one index, so that a log entry can hold the changes to its entries. */
 const maxItems = 256;
@@ -80,7 +84,13 @@ function readField(row: unknown, field: string): unknown {
     const hasField = typeof value === "object" && value !== null && Object.hasOwn(value, name);
     value = hasField ? (value as Record<string, unknown>)[name] : undefined;
   }
-  return value ?? null;
+  return toIndexValue(value);
+}
+
+/** Parses the Temporal values that an index accepts. They depend on no time zone. */
+function toIndexValue(value: unknown): unknown {
+  const isTime = value instanceof TemporalText && ["Instant", "PlainDate"].includes(value.type);
+  return isTime ? parseTemporal(value) : (value ?? null);
 }
 
 /** Returns the values of each entry of a row. An empty array counts as one missing item. */
@@ -96,7 +106,9 @@ function listIndexValues(table: string, { name, fields }: StoredIndex, row: unkn
       `${subject} of at most ${maxItems} items, not ${items.length}. Move them to a table of their own.`,
     );
   }
-  return (items.length > 0 ? items : [null]).map((item) => values.with(position, item ?? null));
+  return (items.length > 0 ? items : [null]).map((item) =>
+    values.with(position, toIndexValue(item)),
+  );
 }
 
 /**
@@ -115,7 +127,7 @@ export function encodeValues(
     const part = encodeIndexValue(table, value as IndexValue);
     if (part === null) {
       throw createValueError(
-        `Index ${index.name} of table ${table} got ${formatValue(value)} for the field ${index.fields[position]}. Use a well-formed string, a number other than NaN, a boolean or a date. For no value, store null and look up \`missing\`.`,
+        `Index ${index.name} of table ${table} got ${formatValue(value)} for the field ${index.fields[position]}. Use a well-formed string, a number other than NaN, a boolean, a Date, a Temporal.Instant or a Temporal.PlainDate. For no value, store null and look up \`missing\`.`,
       );
     }
     encoded += part;
@@ -128,6 +140,16 @@ function encodeIndexValue(table: string, value: IndexValue): string | null {
   if (value === null) return nullTag;
   if (typeof value === "boolean") return value ? trueTag : falseTag;
   if (typeof value === "string") return value.isWellFormed() ? encodePart(table, value) : null;
+  const type = getTemporalType(value);
+  if (type === "Instant") {
+    const { epochMilliseconds, epochNanoseconds } = value as Temporal.Instant;
+    const rest = Number(epochNanoseconds - BigInt(epochMilliseconds) * 1_000_000n);
+    return instantTag + encodePart(table, epochMilliseconds) + encodePart(table, rest);
+  }
+  if (type === "PlainDate") {
+    const { year, month, day } = (value as Temporal.PlainDate).withCalendar("iso8601");
+    return plainDateTag + encodePart(table, year * 10_000 + month * 100 + day);
+  }
   const isDate = types.isDate(value);
   const number = isDate ? value.getTime() : value;
   if (typeof number !== "number" || Number.isNaN(number)) return null;
@@ -248,7 +270,7 @@ export function findProblem(
   const stored = access.reader.get(rowKey, true);
   if (stored === undefined || getRowExpiry(access, table, stored) <= access.now) return null;
   const key = decodeKey(rowKey);
-  const entries = toIndexEntries(table, index, rowKey, structures.decode(stored));
+  const entries = toIndexEntries(table, index, rowKey, structures.decodeOpaque(stored));
   if (entries instanceof Error)
     return { key, message: `Row ${formatRowKey(rowKey)}: ${entries.message}` };
   for (const entryKey of entries.keys()) {

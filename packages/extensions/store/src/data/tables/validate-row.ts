@@ -1,11 +1,10 @@
-import { hasFields, isKept, type Path } from "@octopii/common";
+import { hasFields, isKept, isSameValue, type Path } from "@octopii/common";
 import { createIssuesError } from "../../definition/validate.ts";
 import { getRowExpiry } from "./expiries.ts";
 import {
   inspectRow,
   inspectStoredRow,
   isList,
-  isSameValue,
   listChildren,
   listFields,
   listStripped,

@@ -1,5 +1,4 @@
-import { isDeepStrictEqual } from "node:util";
-import { formatValue, hasFields } from "@octopii/common";
+import { formatValue, hasFields, isSameValue } from "@octopii/common";
 import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.ts";
 import { hashSchema } from "../../data/tables/hash-schema.ts";
 import type { ModuleDefinition } from "../../definition/definition.ts";
@@ -50,9 +49,9 @@ export function encodeJobInput(code: Code, name: string, input: unknown): Stored
   if (schema === undefined) return bytes;
   const raw = decodeValue(bytes);
   const whole = validate(`Job ${name}`, schema, input);
-  if (isDeepStrictEqual(whole, raw)) return [bytes, hash];
+  if (isSameValue(whole, raw)) return [bytes, hash];
   const output = toStorable(whole, raw);
-  const encoded = isDeepStrictEqual(output, raw) ? null : encodeValue(output, subject);
+  const encoded = isSameValue(output, raw) ? null : encodeValue(output, subject);
   return [bytes, hash, encoded, output !== whole];
 }
 
@@ -152,7 +151,7 @@ function keepGenerated(
 }
 
 const isChanged = (stored: unknown, own: unknown): boolean =>
-  !hasFields(own) && hasSameType(stored, own) && !isDeepStrictEqual(stored, own);
+  !hasFields(own) && hasSameType(stored, own) && !isSameValue(stored, own);
 
 const getPart = (value: unknown, key: string | number): unknown =>
   hasFields(value) && Object.hasOwn(value, key) ? value[key] : undefined;

@@ -5,6 +5,7 @@ import {
   checkArgument,
   checkOptions,
   formatValue,
+  getTemporalType,
   objectOrEmpty,
   rule,
 } from "@octopii/common";
@@ -160,12 +161,24 @@ export function retryTimer(tx: Transaction, id: string, command: string, key: st
   enqueue(tx, { queue: command, dueAt: tx.now, id, row: { name: command, key, attempts: 0 } });
 }
 
+/** Returns the time of a timer's option `at`, rounded up, or NaN for any other value. */
+function toEpochMs(at: unknown): number {
+  const type = getTemporalType(at);
+  if (type === "Instant")
+    return (at as Temporal.Instant).round({ smallestUnit: "millisecond", roundingMode: "ceil" })
+      .epochMilliseconds;
+  if (type === "PlainDate")
+    return (at as Temporal.PlainDate).toZonedDateTime("UTC").epochMilliseconds;
+  return typeof at === "number" || types.isDate(at) ? Math.ceil(Number(at)) : Number.NaN;
+}
+
 const timerRules = {
   key: aString,
   reserved: boolean,
   afterMs: rule("a finite number", Number.isFinite),
-  at: rule("a Date or milliseconds since the epoch", (value) =>
-    Number.isFinite(types.isDate(value) ? value.getTime() : value),
+  at: rule(
+    "a Date, a Temporal.Instant, a Temporal.PlainDate or milliseconds since the epoch",
+    (value) => Number.isFinite(toEpochMs(value)),
   ),
 };
 const oneDueTime = rule("an object with a key and either afterMs or at", (value) => {
@@ -191,7 +204,7 @@ export function scheduleTimer(
       `Cannot schedule ${command}: the key ${formatValue(key)} belongs to a timer of ${pending}. Use another key to keep both, or call cancel(key) first.`,
     );
   }
-  const date = timer.at === undefined ? {} : { at: Math.ceil(Number(timer.at)) };
+  const date = timer.at === undefined ? {} : { at: toEpochMs(timer.at) };
   const dueAt = date.at === undefined ? tx.now + (timer.afterMs ?? 0) : date.at + tx.timeOffsetMs;
   const row = { name: command, key, attempts, ...date };
   const bytes = encodeValue(input, `The input of ${command}`);

@@ -1,4 +1,4 @@
-import { onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
+import { newValues, onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
 import { decodeValue } from "../../data/encoding/values.ts";
 import {
   createHandlerError,
@@ -247,6 +247,8 @@ export class TimerRunner {
     if (isPaused(tx, row.name)) return void moveTimer(tx, timer);
     const { clock, handlers } = this.#parts;
     const startedAt = clock.now();
+    const { count } = newValues;
+    const savepoint = tx.writes.length;
     tx.keptWrites = [];
     try {
       tx.attemptIfSpace(() => {
@@ -256,8 +258,11 @@ export class TimerRunner {
         tx.table(inputsTable).delete(id);
         handlers.runCommand(tx, row.name, input);
       });
+      const refusal = tx.refuseNewValues(count, savepoint);
+      if (refusal !== null) throw refusal;
       return undefined;
-    } catch (error) {
+    } catch (thrown) {
+      const error = tx.refuseNewValues(count, savepoint) ?? thrown;
       const isWaiting = mustWait(error);
       if (!isWaiting && !isStoreError(error, "OCTOPII_NO_SPACE")) {
         const failure = this.#fail(tx, { ...timer, row: countAttempt(row) }, error);
@@ -277,7 +282,7 @@ export class TimerRunner {
   #fail(tx: Transaction, timer: QueuedTimer, error: unknown): Failure | undefined {
     const { releaseGate, logger, random } = this.#parts;
     const { name, attempts } = timer.row;
-    const isAccepted = this.#accepts(name, decodeValue(readInput(tx, timer.id)));
+    const isAccepted = this.#accepts(name, readInput(tx, timer.id));
     if (!isAccepted && releaseGate.hasOtherCommand(name)) {
       // Another member's release may be able to run the timer, so the attempt does not count.
       const row = { ...timer.row, attempts: attempts - 1 };
@@ -309,9 +314,9 @@ export class TimerRunner {
   }
 
   /** Whether this code defines the command and accepts its input. */
-  #accepts(command: string, input: unknown): boolean {
+  #accepts(command: string, input: Uint8Array): boolean {
     try {
-      this.#parts.handlers.checkCommand(command, input);
+      this.#parts.handlers.checkCommand(command, decodeValue(input));
       return true;
     } catch {
       return false;

@@ -1,4 +1,4 @@
-import { isDeepStrictEqual } from "node:util";
+import { isSameValue } from "@octopii/common";
 import { encodeKey } from "../../data/encoding/keys.ts";
 import { memoryEngine } from "../../data/engine/memory-engine.ts";
 import { RowTable } from "../../data/tables/row-table.ts";
@@ -62,7 +62,7 @@ export async function* compareRows(
       for (; !old.done && old.value[0] < rowKey; old = await earlier.next())
         yield { key: old.value[1].key, before: old.value[1], after: undefined };
       const match = !old.done && old.value[0] === rowKey ? old.value[1] : undefined;
-      if (!isDeepStrictEqual(match, row)) yield { key: row.key, before: match, after: row };
+      if (!isSameValue(match, row)) yield { key: row.key, before: match, after: row };
       if (match !== undefined) old = await earlier.next();
     }
     for (; !old.done; old = await earlier.next())

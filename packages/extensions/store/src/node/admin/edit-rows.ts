@@ -1,10 +1,10 @@
-import { isDeepStrictEqual } from "node:util";
 import {
   anObject,
   anything,
   aString,
   boolean,
   findOptionsError,
+  isSameValue,
   rule,
   shorten,
 } from "@octopii/common";
@@ -46,7 +46,7 @@ export function editRows(tx: Transaction, tables: Tables, edits: readonly RowEdi
       validateEdit(tx, tables, edit);
       const { table, key, expected } = edit;
       const value = expected && tx.table<unknown, Key>(table).get(key);
-      if (expected !== undefined && !isDeepStrictEqual(value, expected.value)) {
+      if (expected !== undefined && !isSameValue(value, expected.value)) {
         const message = `Row ${formatKey(key)} of table ${table} does not have the expected value. Read it again.`;
         throw new StoreRejection("CONDITION_FAILED", { position, value }, message);
       }

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { inspect, isDeepStrictEqual } from "node:util";
+import { inspect } from "node:util";
 import {
   anObject,
   anything,
@@ -7,6 +7,7 @@ import {
   findOptionsError,
   hasFields,
   integer,
+  isSameValue,
   oneOf,
   shorten,
   toUnknownIssue,
@@ -141,11 +142,11 @@ export function importRow(
     // A backfill may have completed a row that an interrupted run of this import has written.
     const complete = () =>
       schema && fillDefaults(schema, tx.getStructures(table), encodeValue(value))?.row;
-    const isSameValue = isDeepStrictEqual(stored, value) || isDeepStrictEqual(stored, complete());
-    if (isSameValue && (expiresAt === undefined || expiresAt === rows.getExpiry(key)))
+    const isSame = isSameValue(stored, value) || isSameValue(stored, complete());
+    if (isSame && (expiresAt === undefined || expiresAt === rows.getExpiry(key)))
       return "unchanged";
     if (ifExists === "skip") return "existing";
-    const difference = isSameValue ? "expiry" : "value";
+    const difference = isSame ? "expiry" : "value";
     if (ifExists === "fail")
       throw reject("ROW_EXISTS", row, `${describeRow(row)} exists with another ${difference}.`);
   }
@@ -170,9 +171,9 @@ function applySchema(
     const { message } = createIssuesError(`Table ${table}`, problems);
     throw reject("VALUE_REJECTED", row, message);
   }
-  if (validation === "lenient" || isDeepStrictEqual(output, value)) return value;
+  if (validation === "lenient" || isSameValue(output, value)) return value;
   const storable = decodeValue(encodeValue(output, `A value of table ${table}`));
-  if (validation === "coerce" || isDeepStrictEqual(storable, value)) return storable;
+  if (validation === "coerce" || isSameValue(storable, value)) return storable;
   const change = describeChange(value, storable, []);
   throw reject("VALUE_CHANGED", row, `The schema of table ${table} would change ${change}.`);
 }
@@ -181,7 +182,7 @@ function applySchema(
 function describeChange(before: unknown, after: unknown, path: readonly string[]): string {
   if (hasFields(before) && hasFields(after))
     for (const name of Object.keys({ ...before, ...after }))
-      if (!isDeepStrictEqual(before[name], after[name]))
+      if (!isSameValue(before[name], after[name]))
         return describeChange(before[name], after[name], [...path, name]);
   const show = (value: unknown) => shorten(inspect(value, { depth: 0, breakLength: Infinity }));
   return `${shorten(path.join(".")) || "the value"} from ${show(before)} to ${show(after)}`;

@@ -14,6 +14,7 @@ import {
   createUnavailableError,
   isOverloadRefusal,
   isStoreError,
+  isVersionWait,
   mustWait,
   StoreError,
   toStoreError,
@@ -25,6 +26,7 @@ import {
   type Call,
   getCallSize,
   getResponseSize,
+  hasNewValues,
   isFailure,
   maxBatchBytes,
   maxBatchCalls,
@@ -421,10 +423,17 @@ export class Batcher {
 
   #createBatch(group: Group): Batch {
     group.calls = group.calls.filter(({ signal }) => !signal?.aborted);
+    let sent = group.calls;
+    // A batch with a new value is not sent during an upgrade, which must not hold up other calls.
+    if (isVersionWait(group.retries.lastError)) {
+      const others = sent.filter(({ call }) => !hasNewValues(call));
+      group.calls = [...others, ...sent.filter(({ call }) => hasNewValues(call))];
+      if (others.length > 0) sent = others;
+    }
     return {
       id: this.#idPrefix + (this.#sequence++).toString(36),
       time: Math.ceil(this.#clock.now() + this.#timeOffset),
-      calls: group.calls.map(({ call }) => call),
+      calls: sent.map(({ call }) => call),
     };
   }
 
@@ -458,7 +467,8 @@ export class Batcher {
       0,
       isRefusal(results[last]) ? group.calls.length : last + 1,
     );
-    const isComplete = group.calls.length === 0;
+    // The group may have further calls, which wait for an upgrade and were left out of the batch.
+    const isComplete = answered.length >= (group.batch?.calls.length ?? 0);
     let backlog: unknown;
     for (const [index, pending] of answered.entries()) {
       if (response.position) pending.onPosition?.(response.position);
@@ -478,7 +488,7 @@ export class Batcher {
     if (group.calls.length === 0) return this.#end(group, null);
     group.retries = new RetryState(true);
     group.retries.lastError = backlog;
-    if (!isComplete) return this.#enqueue(group);
+    if (!isComplete || backlog === undefined) return this.#enqueue(group);
     this.#retry(
       group,
       getBackoffMs(group.backlogRetries++, firstBacklogDelayMs, maxBacklogDelayMs),

@@ -1,4 +1,4 @@
-import { formatValue, hasFields, type Path } from "@octopii/common";
+import { formatValue, hasFields, isSameValue, type Path } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { getTableName } from "../../../data/encoding/keys.ts";
 import type { Structures } from "../../../data/encoding/structures.ts";
@@ -7,7 +7,7 @@ import type { Catalog } from "../../../data/machine/catalog.ts";
 import { type FilledRow, fillDefaults } from "../../../data/tables/defaults.ts";
 import { getRowExpiry } from "../../../data/tables/expiries.ts";
 import { formatRowKey } from "../../../data/tables/index-entries.ts";
-import { inspectStoredRow, isSameValue } from "../../../data/tables/inspect-row.ts";
+import { inspectStoredRow } from "../../../data/tables/inspect-row.ts";
 import type { StoreDefinition } from "../../../definition/definition.ts";
 import type { SchemaFinding } from "../../../definition/schema-check.ts";
 import type { ReadTransaction } from "../../../execution/executor/transaction.ts";
