@@ -19,7 +19,8 @@ const blocks = ["README.md", "packages/walrus/README.md", "packages/rpc/README.m
 
 /** Commits the working tree to a new repository, because this copy may have no `.git`. */
 async function commitSource(cwd: string): Promise<void> {
-  for (const path of listFiles(repositoryRoot, ".", () => true))
+  // In a worktree, `.git` is a file, through which the copy would commit to the real repository.
+  for (const path of listFiles(repositoryRoot, ".", (path) => path !== ".git"))
     cpSync(join(repositoryRoot, path), join(cwd, path));
   await runStep({ cwd }, "git", "init");
   await runStep({ cwd }, "git", "add", "--all");
