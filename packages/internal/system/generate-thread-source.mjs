@@ -9,6 +9,8 @@ import { buildSync } from "esbuild";
 const { outputFiles } = buildSync({
   absWorkingDir: import.meta.dirname,
   entryPoints: ["src/file-system/file-thread-main.ts"],
+  // The copy of the repository that runs under Wine has no links between the packages.
+  alias: { "@octopii/common": "../common/src/index.ts" },
   external: ["@octopii/interfaces"],
   bundle: true,
   platform: "node",

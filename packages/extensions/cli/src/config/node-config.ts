@@ -29,7 +29,7 @@ const singleNode = {
 /** The fields that are not options of `createNode`. */
 const ownFields = [...paths, "allowFileClients"];
 /** All fields allowed in a node configuration. */
-export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...ownFields].filter(
+const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...ownFields].filter(
   (name) => name !== "credentials",
 );
 
