@@ -61,10 +61,10 @@ it("caches compiled code, except for a node, which does not load undici either",
 });
 
 it("does not create a mistyped temporary directory for its cache", () => {
-  const TMPDIR = join(createTestDirectory(), "missing");
-  const env = { ...process.env, NODE_COMPILE_CACHE: undefined, TMPDIR };
+  const missing = join(createTestDirectory(), "missing");
+  const env = { ...process.env, NODE_COMPILE_CACHE: undefined, TMPDIR: missing };
   expect(spawnSync(process.execPath, [program, "--version"], { env }).status).toBe(0);
-  expect(existsSync(TMPDIR)).toBe(false);
+  expect(existsSync(missing)).toBe(false);
 });
 
 it("does not use a cache that other users can write", () => {
