@@ -20,8 +20,8 @@ export const defineCountedMachine = (
   });
 
 /**
- * Returns the rows of `count` commands. Only the last is large, so that a node reports just that one
- * as stored, and so that a client's requests fit in one TLS record.
+ * Returns the rows of `count` commands. Only the last is large, so that a node reports just that
+ * one as stored, and so that a client's requests fit in one TLS record.
  */
 export function createRows(key: string, count: number): { key: string; text: string }[] {
   return Array.from({ length: count }, (_, at) => ({

@@ -56,8 +56,8 @@ export interface RaftOptions {
   readonly maxEntryBytes?: number;
   /**
    * The size of the cache of recent entries, counting 256 bytes of overhead each. Entries that are
-   * not yet durable and applied may exceed it. Of the entries that no follower needs, the cache keeps
-   * only about 1,000.
+   * not yet durable and applied may exceed it. Of the entries that no follower needs, the cache
+   * keeps only about 1,000.
    */
   readonly maxCacheBytes?: number;
   /**

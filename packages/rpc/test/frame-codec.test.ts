@@ -227,9 +227,9 @@ describe("metadata", () => {
       expect(typeof decodeMetadata(block, 0, end)).toBe("string");
   });
 
-  it("gives each call its own entries when blocks are reused", () => {
+  it("gives each call its own entries when blocks are reused", async () => {
     const similar = fc.dictionary(fc.constantFrom("a", "b"), fc.constantFrom("", "x", "xy", "z"));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(similar, fc.nat(1)), { size: "+1" }), (calls) => {
         const [encoder, decoder] = [new MetadataEncoder(), new MetadataDecoder()];
         // A caller may change one object for each call, and a transport may reuse its buffer.

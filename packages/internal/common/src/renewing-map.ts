@@ -5,8 +5,8 @@ const minDeletions = 256;
  * A Map for items that come and go quickly, such as calls in flight.
  *
  * V8 replaces the table of a Map after some deletions. The old table keeps its items, and points to
- * the new one. Once one table is in the old generation, it therefore keeps all later tables and their
- * items alive until a full collection. This class ends that chain by moving to a new Map.
+ * the new one. Once one table is in the old generation, it therefore keeps all later tables and
+ * their items alive until a full collection. This class ends that chain by moving to a new Map.
  *
  * Do not add a key during an iteration, which would miss all changes after a renewal.
  */

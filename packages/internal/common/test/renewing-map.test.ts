@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { RenewingMap } from "../src/index.ts";
 
-it("keeps the entries and the order of a Map across renewals", () => {
+it("keeps the entries and the order of a Map across renewals", async () => {
   const steps = fc.array(fc.tuple(fc.boolean(), fc.nat(20)), {
     minLength: 1_500,
     maxLength: 2_000,
@@ -15,7 +15,7 @@ it("keeps the entries and the order of a Map across renewals", () => {
         else one.delete(key);
     expect([...map]).toEqual([...model]);
   });
-  fc.assert(agrees, { numRuns: 10 });
+  await fc.assert(agrees, { numRuns: 10 });
 });
 
 it("lets an iteration see deletions and new values while a renewal is due", () => {
