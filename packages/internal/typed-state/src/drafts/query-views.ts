@@ -5,7 +5,7 @@ import { TemporalText } from "@octopii/common";
 import type { List } from "../state/list.ts";
 import { refuseChange } from "../state/refuse-change.ts";
 import { StoredBytes } from "../state/stored-bytes.ts";
-import { copyDate, StoredDate } from "../state/stored-date.ts";
+import { StoredDate } from "../state/stored-date.ts";
 import { getKind, type Kind, kinds, Tree } from "../state/stored-value.ts";
 import type { DraftOwner } from "./draft.ts";
 import { KeptView } from "./kept-view.ts";
@@ -14,6 +14,7 @@ import { ListDraft } from "./list-draft.ts";
 import { checkLoans, Loan, openLoan } from "./loan.ts";
 import { openTemporal } from "./open-temporal.ts";
 import { createArrayView, createObjectView } from "./proxy-views.ts";
+import { QueriedDate } from "./queried-date.ts";
 import { createRowViews } from "./row-views.ts";
 import { TableDraft } from "./table-draft.ts";
 
@@ -50,7 +51,7 @@ class QueriedList extends ListDraft {
 
 class DateLoan extends Loan<Date> {
   protected create(): object {
-    return copyDate(this.stored);
+    return new QueriedDate(this.stored.getTime());
   }
 
   protected isIntact(date: Date): boolean {
