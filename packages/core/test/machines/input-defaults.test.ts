@@ -63,6 +63,26 @@ it.each<[string, StandardSchema, object]>([
   expect(await define(input).testClient().echo({})).toEqual(output);
 });
 
+it("refuses ArkType's partial() of another command's input, but no plain default", () => {
+  const create = type({ id: "string", name: "string", isPublic: "boolean = true" });
+  const run = (): void => undefined;
+  const defineWith = (input: StandardSchema) => () =>
+    defineStateMachine({
+      name: "patches",
+      state: {},
+      commands: { edit: { input, run }, create: { input: create, run } },
+      queries: {},
+    });
+  const edit = create.partial().merge({ id: "string" });
+  for (const input of [edit, edit.array(), type({ changes: create.omit("id").partial() })])
+    expect(defineWith(input)).toThrow(
+      "commands.edit.input makes fields of commands.create.input optional, but keeps the default of isPublic",
+    );
+  const remedy = edit.merge({ "isPublic?": "boolean" });
+  for (const input of [remedy, create, create.merge({ "note?": "string" })])
+    expect(defineWith(input)).not.toThrow();
+});
+
 it("accepts an optional default in a query, which overwrites nothing", async () => {
   const queries = { echo: { input: patch, run: (_state: object, value: unknown) => value } };
   const client = defineStateMachine({ name: "q", state: {}, commands: {}, queries }).testClient();

@@ -3,6 +3,7 @@ import {
   checkArgument,
   createArgumentError,
   findHandlerProblem,
+  findInheritedDefault,
   type Rule,
   rule,
   validateInput,
@@ -42,6 +43,8 @@ export function defineHandlers(
       run(state, validateInput(subject, input, value, CoreError) as never);
     return [name, { run: validateAndRun, access }];
   });
+  const inherited = kind === "commands" ? findInheritedDefault(handlers) : null;
+  if (inherited !== null) throw createArgumentError(caller, inherited);
   return Object.fromEntries(defined);
 }
 

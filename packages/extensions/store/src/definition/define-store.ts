@@ -1,6 +1,7 @@
 import {
   aFunction,
   findHandlerProblem,
+  findInheritedDefault,
   findOptionsError,
   formatValue,
   integer,
@@ -17,7 +18,6 @@ import type { StandardSchema } from "@octopii/rpc";
 import type { CommandContext, QueryContext, Tables } from "./context.ts";
 import type { Migration, ModuleDefinition, ModuleTypes, StoreDefinition } from "./definition.ts";
 import { StoreError, type StoreErrorCode } from "./errors.ts";
-import { findInheritedDefault } from "./find-inherited-default.ts";
 import { jobRules } from "./job-settings.ts";
 import type { DeadLetter, JobSettings } from "./jobs.ts";
 import { namePattern } from "./rules.ts";
@@ -286,7 +286,8 @@ export function defineStore(options: object): StoreDefinition {
     "resumeWindowMs",
   ]);
   checkDeadLetterCommands(module);
-  checkInheritedDefaults(module);
+  const inherited = findInheritedDefault(module.commands, module.tables);
+  if (inherited !== null) throw invalid(inherited);
   const given = options as StoreDefinition;
   const { name, version = 1, release = 0, minCallerVersion = version, migrations = {} } = given;
   const { maxHistoryBytes = 16 * 1024 * 1024, historyRetentionMs, resumeWindowMs } = given;
@@ -323,17 +324,6 @@ function checkDeadLetterCommands({ jobs, commands }: ModuleDefinition): void {
   for (const [name, job] of Object.entries(jobs))
     if (typeof job !== "function")
       check(`jobs.${name}.onDeadLetter`, job.onDeadLetter, optional(aCommand));
-}
-
-function checkInheritedDefaults({ tables, commands }: ModuleDefinition): void {
-  for (const [name, command] of Object.entries(commands))
-    for (const [table, { schema }] of Object.entries(tables)) {
-      const field = findInheritedDefault(objectOrEmpty(command).input, schema);
-      if (field === undefined) continue;
-      throw invalid(
-        `commands.${name}.input has optional fields of table ${table}, but keeps the default of ${field}, as after ArkType's partial(). A call that omits ${field} would overwrite the stored value. Declare it again without its default, as in .partial().merge({ "isPublic?": "boolean" }). A new row still gets the table's default`,
-      );
-    }
 }
 
 const checks = {

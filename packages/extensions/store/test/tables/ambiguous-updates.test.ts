@@ -66,6 +66,15 @@ it("refuses ArkType's partial() of a table's schema, but no plain default", () =
     expect(define(input)).not.toThrow();
 });
 
+it("refuses ArkType's partial() of another command's input, if the table has no schema", () => {
+  const input = type({ name: "string", isPublic: "boolean = true" });
+  const run = (): void => undefined;
+  const commands = { create: { input, run }, patch: { input: input.partial(), run } };
+  expect(() => defineStore({ name: "patches", tables: { profiles: table() }, commands })).toThrow(
+    "keeps the default of isPublic",
+  );
+});
+
 it("stores a computed value that equals a default of the input", async () => {
   const shop = defineStore({
     name: "shop",
