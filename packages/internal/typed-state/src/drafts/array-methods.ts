@@ -8,7 +8,7 @@ type Method = (draft: ListDraft, call: unknown[], view: unknown[]) => unknown;
 /** The callback of a method such as `filter`, with its `this` and its third argument bound. */
 type Callback = (item: unknown, index: number) => unknown;
 
-/** Some of these write nothing to a short array, so a view cannot rely on its traps to refuse them. */
+/** Some of these write nothing to a short array, so a view's traps would not refuse them. */
 export const mutatingMethods: ReadonlySet<string | symbol> = new Set([
   "copyWithin",
   "fill",

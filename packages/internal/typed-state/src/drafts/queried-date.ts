@@ -11,6 +11,6 @@ export class QueriedDate extends NativeDate {}
 const refusal = { value: Object.freeze((): never => refuseChange()) };
 for (const name of Object.getOwnPropertyNames(NativeDate.prototype))
   if (name.startsWith("set")) Object.defineProperty(QueriedDate.prototype, name, refusal);
-// Deep comparisons and the codec recognize a date by its constructor, and libraries copy it with that.
+// Deep comparisons and the codec recognize a date by its constructor, which also makes copies.
 Reflect.deleteProperty(QueriedDate.prototype, "constructor");
 Object.freeze(QueriedDate.prototype);
