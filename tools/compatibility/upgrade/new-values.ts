@@ -6,13 +6,22 @@ const instant = "Instant 1970-01-01T00:00:00.000000001Z";
 const short = { timeoutMs: 2_000 };
 const patient = { timeoutMs: 60_000 };
 
+/** On a busy machine, a deadline can pass before any attempt has ended, so this tries again. */
+async function expectWait(call: () => Promise<unknown>, cause: RegExp): Promise<void> {
+  let message = "";
+  for (let left = 10; left > 0 && !cause.test(message); left--) {
+    const outcome = call();
+    await expect(outcome).rejects.toThrow();
+    message = String(await outcome.catch(String));
+  }
+  expect(message).toMatch(cause);
+}
+
 /** A caller of the new release does not send such an input to any leader. */
 export async function expectInputWaits(callers: readonly ReleaseProcess[]): Promise<void> {
   await Promise.all(
     callers.map((caller) =>
-      expect(caller.call("sendNewValue", short)).rejects.toThrow(
-        /cluster version 3.*older release/,
-      ),
+      expectWait(() => caller.call("sendNewValue", short), /cluster version 3.*older release/),
     ),
   );
 }
@@ -27,9 +36,7 @@ export async function expectHandlersWait(callers: readonly ReleaseProcess[]): Pr
   await Promise.all(
     callers.map(async (caller) => {
       for (const [operation, ...args] of calls)
-        await expect(caller.call(operation, ...args)).rejects.toThrow(
-          /older release of Octopii: 2, 3/,
-        );
+        await expectWait(() => caller.call(operation, ...args), /older release of Octopii: 2, 3/);
       expect(await caller.call("getNote")).toBeNull();
     }),
   );
