@@ -49,7 +49,7 @@ export function decodeRejection({ rejection, fields }: EncodedRejection): Reject
   return new Rejection(rejection, fields && fieldsCodec.decode(new Uint8Array(fields)));
 }
 
-/** For a replica, which encodes the rejection again, and may not know the time zones in its data. */
+/** For a replica, which encodes the rejection again, and may not know its time zones. */
 export const decodeOpaqueRejection = ({ rejection, fields }: EncodedRejection): Rejection =>
   new Rejection(rejection, fields && opaqueCodec.decode(fields));
 
