@@ -133,6 +133,17 @@ it("follows without a gap or a duplicate while leaders crash", async () => {
   await expect(run(following)).rejects.toThrow("stopped");
 });
 
+it("ends a reader that waits for a page or a message when its block ends", async () => {
+  const { run, world, events, client } = await start();
+  for (const waitMs of [0, 500]) {
+    const messages = events.follow(client);
+    const waiting = messages.next();
+    await world.runFor(waitMs);
+    await run(Promise.resolve(messages[Symbol.asyncDispose]()));
+    expect(await waiting).toEqual({ done: true, value: undefined });
+  }
+});
+
 it("fails the readers of messages that a restore has lost, and no others", async () => {
   const { run, world, events, client, publish, node, restore } = await start();
   await publish(2, "kept");

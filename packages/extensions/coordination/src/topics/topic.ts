@@ -6,12 +6,14 @@ import {
   checkOptions,
   integer,
   isStandardSchema,
+  linkSignals,
   nullable,
   objectOrEmpty,
   optional,
   rule,
 } from "@octopii/common";
 import { defineModule, type LiveOptions, type LiveResult } from "@octopii/store";
+import { interruptOnReturn } from "../client/interrupt-on-return.ts";
 import { aName, objectOf, toSchema } from "../module/inputs.ts";
 import { aModuleName, getCaller, toOperation } from "../module/operation.ts";
 import { type FollowedPage, TopicLog, type TopicTail } from "./topic-log.ts";
@@ -96,19 +98,28 @@ export function topic<Value>(name: string, options: TopicOptions<Value> = {}): T
     seek: toOperation(id, "commands", "seek", seek),
     page: toOperation(id, "queries", "page", page),
     getOffsets: toOperation(id, "queries", "getOffsets", getOffsets),
-    follow: (store, start = {}) =>
-      Object.assign(follow<Value>(id, store, start), { [changeLogKey]: true }),
+    follow(store, start = {}) {
+      const stop = new AbortController();
+      const messages = interruptOnReturn(follow<Value>(id, store, start, stop), () => stop.abort());
+      return Object.assign(messages, { [changeLogKey]: true });
+    },
   };
 }
 
 /**
  * Yields the stored messages page by page, and then waits for more. A live query of the topic's
  * tail signals new messages, which are fetched with ordinary queries at the reader's pace.
+ * @param stop - Ends it without an error, unlike the caller's signal.
  */
-async function* follow<Value>(id: string, store: object, options: TopicStart & LiveOptions) {
+async function* follow<Value>(
+  id: string,
+  store: object,
+  options: TopicStart & LiveOptions,
+  stop: AbortController,
+) {
   checkOptions("follow()", options, startRules);
   const { signal, ...start } = options;
-  const call = signal === undefined ? {} : { signal };
+  const call = { signal: stop.signal };
   const read = getCaller(store, "queries", `${id}.follow`);
   let rest: TopicStart = start;
   let next = 0;
@@ -126,11 +137,18 @@ async function* follow<Value>(id: string, store: object, options: TopicStart & L
       yield message;
     }
   }
-  yield* readPage();
-  const tails = getCaller(store, "live", `${id}.getTail`)(undefined, call);
-  for await (const { result } of tails as AsyncIterable<LiveResult<TopicTail>>) {
-    // After a restore, the read rejects if the reader has seen a message that was lost.
-    if (result.recoveryRevision !== recoveryRevision) yield* readPage();
-    while (next < result.end) yield* readPage();
+  const unlink = linkSignals(stop, signal);
+  try {
+    yield* readPage();
+    const tails = getCaller(store, "live", `${id}.getTail`)(undefined, call);
+    for await (const { result } of tails as AsyncIterable<LiveResult<TopicTail>>) {
+      // After a restore, the read rejects if the reader has seen a message that was lost.
+      if (result.recoveryRevision !== recoveryRevision) yield* readPage();
+      while (next < result.end) yield* readPage();
+    }
+  } catch (error) {
+    if (signal?.aborted || !stop.signal.aborted) throw error;
+  } finally {
+    unlink();
   }
 }

@@ -115,7 +115,7 @@ export interface Topic<Value> extends ModuleDefinition<TopicTypes> {
   page(store: AnyStore, range?: TopicRange, options?: CallOptions): Promise<TopicPage<Value>>;
   /**
    * Yields the stored messages and then each new one, in order. It holds one page in memory, and
-   * continues across failover. To end it while it waits for a message, abort the `signal`.
+   * continues across failover. `return()` and the `signal` also end its wait for a message.
    * @throws as `page`; `UNAVAILABLE` or `TIMEOUT` after about `requestTimeoutMs` without a quorum.
    */
   follow(
