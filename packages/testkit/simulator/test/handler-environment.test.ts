@@ -1,7 +1,7 @@
 import nodeCrypto, * as cryptoExports from "node:crypto";
 import { uptime } from "node:os";
 import { createRandom } from "@octopii/testing";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { withEnvironment } from "../src/io/handler-environment.ts";
 
 const wallTime = Date.UTC(2030, 0, 2, 3, 4, 5, 6);
@@ -44,6 +44,12 @@ it("gives every clock the same time, in the zone that the caller names", () => {
   expect(run(() => call(nodeCrypto, "randomUUIDv7"))).toMatch(
     new RegExp(`^0${wallTime.toString(16).replace(/.{7}/, "$&-")}-7.{3}-8.{3}-.{12}$`),
   );
+});
+
+it("controls Date on a build of Node.js without Temporal", () => {
+  vi.stubGlobal("Temporal", undefined);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  expect(run(() => Date.now())).toBe(wallTime);
 });
 
 function drawFrom(module: object, name: string): unknown {

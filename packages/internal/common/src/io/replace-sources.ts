@@ -57,7 +57,8 @@ export function listWallClocks(now: () => number): Replacement[] {
   };
   return [
     [globalThis, { Date: date }],
-    [Temporal.Now, temporal],
+    // Some builds of Node.js omit Temporal, and the rest of Octopii runs on them.
+    [globalThis.Temporal?.Now ?? {}, temporal],
     [formatter, formatMethods],
     [performance, origin],
   ];
