@@ -140,6 +140,34 @@ it("runs a command at the current time after the leader's machine was suspended"
   expect(await getError(commands.now())).toBeLessThan(50);
 });
 
+// The node first reads the reports that were sent before its connections timed out. The lengths of
+// the pause vary the time between its new connections, its next check and the next reports.
+it.each(
+  [3, 5].flatMap((size) => [0, 200, 400, 600, 800].map((ms) => [size, 12_000 + ms] as const)),
+)(
+  "raises no alarm about time after the leader of %d nodes was paused for %d ms",
+  async (size, pauseMs) => {
+    const raised: string[] = [];
+    const { world, run, leader, follower } = await startCluster(definition, {
+      size,
+      options: { tickMs: 100 },
+      simulation: { transport: { idleTimeoutMs: 2_000 } },
+      dependencies: { onEvent: (event) => event.type === "alarm" && raised.push(event.alarm.type) },
+    });
+    world.network.configure({ minDelayMs: 60 });
+    await world.runFor(2_000);
+    const paused = world.process(`n${leader().cluster.id}`);
+    const { commands } = follower();
+    paused.pause();
+    await world.runFor(11_000);
+    await run(commands.count("key"));
+    await world.runFor(pauseMs - 11_000);
+    paused.resume();
+    await world.runFor(3_000);
+    expect(raised.filter((type) => ["timeAhead", "clockSkew"].includes(type))).toEqual([]);
+  },
+);
+
 it("gives a query the current time on every node of an idle store", async () => {
   const { world, nodes, run, leader, follower, restart, getError } = await start();
   const { commitIndex } = leader().cluster.status();
@@ -173,6 +201,23 @@ describe("a store time that is ahead", () => {
     const { run, follower, getAlarms, aheadAt } = await startAhead();
     expect(getAlarms()).toEqual(ids.map(() => ["timeAhead"]));
     expect(await run(follower().commands.now())).toBeGreaterThan(aheadAt + 1_000);
+  });
+
+  it("keeps its alarm on a node that was paused, and with a voter down", async () => {
+    const { world, leader, follower, restart } = await startAhead();
+    const { cluster } = follower();
+    const getTypes = (node = cluster) => node.status().alarms.map(({ type }) => type);
+    world.process(`n${cluster.id}`).pause();
+    await world.runFor(12_000);
+    world.process(`n${cluster.id}`).resume();
+    for (let step = 0; step < 30; step++) {
+      await world.runFor(100);
+      expect(getTypes()).toContain("timeAhead");
+    }
+    world.process(`n${leader().cluster.id}`).pause();
+    const restarted = await restart(cluster.id);
+    await world.runFor(5_000);
+    expect(getTypes(restarted.cluster)).toContain("timeAhead");
   });
 
   it("is corrected by resetTime(), without losing or repeating work", async () => {

@@ -97,6 +97,18 @@ export class ClusterClock {
     return Math.max(0, (this.#disputedOffset ?? -Infinity) - (this.#offset ?? Infinity));
   }
 
+  /**
+   * How far a current estimate may lag because reports were delayed, or Infinity if that is
+   * unknown. The estimate has reached the time in the fastest reports of a majority, or else in the
+   * leader's. This assumes that those clocks are correct, so only the alarms use it.
+   */
+  get maxDelayMs(): number {
+    const { voters, leaderId } = this.#group;
+    const findDelay = (id: NodeId) => (id === this.#id ? 0 : this.#readings.get(id)?.maxDelayMs);
+    const delays = voters.flatMap((id) => findDelay(id) ?? []).sort((a, b) => a - b);
+    return delays[voters.length >> 1] ?? findDelay(leaderId) ?? Infinity;
+  }
+
   /** Whether more readings could not move the estimate by much. */
   get isSettled(): boolean {
     if (!this.isCurrent) return false;
@@ -115,11 +127,8 @@ export class ClusterClock {
   measureSkew(): number | null {
     if (!this.isCurrent) return null;
     const skewMs = this.#wallOffset - (this.#offset as number);
-    // Delayed reports can make the estimate lag, which is no fault of the wall clock. Discount the
-    // delay of the fastest report. This is an approximation, and only the `clockSkew` alarm uses
-    // it.
-    const delays = [...this.#readings.values()].map(({ maxDelayMs }) => maxDelayMs);
-    const errorMs = delays.length === 0 ? 0 : Math.min(...delays);
+    // Delayed reports can make the estimate lag, which is no fault of the wall clock.
+    const errorMs = this.maxDelayMs;
     if (errorMs === Infinity) return null;
     return Math.sign(skewMs) * Math.max(0, Math.abs(skewMs) - errorMs);
   }

@@ -115,7 +115,13 @@ export class Timekeeper implements Feature {
     if (skewMs === null) return;
     const { config, dependencies } = this.#node;
     this.#updateAlarm("clockSkew", skewMs, () => clockSkewMessage(config.id, skewMs));
-    const aheadMs = dependencies.replicatedTime?.measureLead() ?? 0;
+    // While this node waits for reports, the application has only an older cluster time to compare.
+    if (dependencies.replicatedTime === null || this.now() === null) return;
+    const aheadMs = dependencies.replicatedTime.measureLead();
+    // After a pause, a node first reads the reports that were sent as the pause began, so its
+    // estimate lags by the pause. Entries with the true time can arrive before newer reports do. A
+    // lead that the delay could explain therefore neither raises the alarm nor clears it.
+    if (aheadMs > maxSkewMs && aheadMs - this.#clock.maxDelayMs <= maxSkewMs) return;
     this.#updateAlarm("timeAhead", aheadMs, () => timeAheadMessage(aheadMs));
   }
 
