@@ -3,6 +3,7 @@ import {
   defineErrorGuard,
   describeCause,
   getErrorCode,
+  getErrorMessage,
   getMessageWithCause,
 } from "@octopii/common";
 import type {
@@ -111,7 +112,7 @@ export function getExitCode(error: unknown): 1 | 2 {
 
 /** Formats an error for stderr: one line for an expected error, and the stack trace for a bug. */
 export function describeError(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
+  if (!(error instanceof Error)) return getErrorMessage(error);
   // A message about invalid input already explains its cause in the user's terms.
   if (getExitCode(error) === 2) return oneLine(error.message);
   if (isOctopiiError(error) || isSystemError(error)) return oneLine(getMessageWithCause(error));

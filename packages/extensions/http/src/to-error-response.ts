@@ -1,4 +1,4 @@
-import { objectOrEmpty } from "@octopii/common";
+import { getErrorMessage, objectOrEmpty } from "@octopii/common";
 import { printToStderr } from "@octopii/system";
 import { toJsonValue } from "./to-json-value.ts";
 
@@ -57,7 +57,7 @@ export function toErrorResponse(
   try {
     const response = findResponse(error, rejectionStatuses);
     if (response !== undefined) return response;
-    printToStderr(`Request failed: ${stack ?? String(error)}`);
+    printToStderr(`Request failed: ${stack ?? getErrorMessage(error)}`);
   } catch (failure) {
     printToStderr(`Request failed: ${stack ?? message}\nIts response is invalid: ${failure}`);
   }

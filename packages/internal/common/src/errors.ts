@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import type {
   CodedError,
   CodedErrorClass,
@@ -64,9 +65,29 @@ export function findPermissionRemedy(error: unknown): string | undefined {
   return "Start Node.js without --permission, which disables fsync";
 }
 
-/** Returns the message of an `Error`, or any other thrown value as a string. */
+/**
+ * Returns the message of a thrown value. An object without a message or a string form of its own is
+ * described by its fields, on one line.
+ */
 export function getErrorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  if (error instanceof Error) return error.message;
+  if (!isObject(error)) return String(error);
+  // The other fields of an error from a library can hold a request with its credentials.
+  if (typeof error.message === "string" && error.message !== "") return error.message;
+  const { toString: toText } = error;
+  const text: unknown = typeof toText === "function" && !Array.isArray(error) && toText.call(error);
+  return typeof text === "string" && !text.startsWith("[object ") ? text : describeFields(error);
+}
+
+const maxFieldsChars = 1_000;
+
+/** The text may reach a remote caller, so it omits deeper objects, and the stacks of errors. */
+function describeFields(value: object): string {
+  const limits = { depth: 1, maxArrayLength: 8, maxStringLength: 200 };
+  const text = inspect(value, { ...limits, breakLength: Infinity })
+    .replace(/\n +at .*/g, "")
+    .replace(/\n */g, " ");
+  return text.length > maxFieldsChars ? `${text.slice(0, maxFieldsChars).toWellFormed()}…` : text;
 }
 
 /** Bounds {@link describeCause}, because a chain of causes can be cyclic. */
@@ -81,8 +102,14 @@ export function describeCause(error: unknown): string {
   let current = error;
   for (let count = 0; count < maxCauses && current !== undefined; count++) {
     const { message, code, cause } = objectOrEmpty(current);
-    const text = isObject(current) ? message : String(current);
-    const clause = typeof text === "string" ? text.replace(/\.$/, "") : "";
+    // The code and the cause are added separately, so an object that has nothing else has no text.
+    const isBare =
+      isObject(current) &&
+      typeof message !== "string" &&
+      Object.keys(current).every(
+        (key) => key === "cause" || (key === "code" && isSystemCode(code)),
+      );
+    const clause = isBare ? "" : String(getErrorMessage(current)).replace(/\.$/, "");
     for (const part of isSystemCode(code) && !clause.includes(code) ? [code, clause] : [clause])
       if (part !== "" && !parts.some((outer) => outer.includes(part))) parts.push(part);
     current = cause;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { describeCause, getMessageWithCause } from "../src/index.ts";
+import { describeCause, getErrorMessage, getMessageWithCause } from "../src/index.ts";
 
 const full = Object.assign(new Error("ENOSPC: no space left, write"), { code: "ENOSPC" });
 const cyclic = new Error("Loop.");
@@ -13,8 +13,32 @@ it.each<[unknown, string]>([
   [cyclic, "Loop"],
   ["text", "text"],
   [Object.create(null), "unknown error"],
+  [{ code: "EIO" }, "EIO"],
+  [new Error("Charge failed.", { cause: { status: 503 } }), "Charge failed: { status: 503 }"],
 ])("describes error %# with its code and causes", (error, expected) => {
   expect(describeCause(error)).toBe(expected);
+});
+
+const loop: Record<string, unknown> = {};
+loop.self = loop;
+
+it.each<[unknown, string]>([
+  [{ status: 503, body: { retry: true } }, "{ status: 503, body: { retry: true } }"],
+  [{ message: "Declined", headers: { authorization: "secret" } }, "Declined"],
+  [{ request: { headers: { authorization: "secret" } } }, "{ request: { headers: [Object] } }"],
+  [[{ path: "email" }], "[ { path: 'email' } ]"],
+  [{ error: new Error("Inner") }, "{ error: Error: Inner }"],
+  [Object.assign(Object.create(null), { id: 1n }), "[Object: null prototype] { id: 1n }"],
+  [loop, "<ref *1> { self: [Circular *1] }"],
+  [new URL("https://example.com/"), "https://example.com/"],
+  [null, "null"],
+])("getErrorMessage describes thrown value %#", (thrown, expected) => {
+  expect(getErrorMessage(thrown)).toBe(expected);
+});
+
+it("getErrorMessage shortens a large object", () => {
+  const fields = Array.from({ length: 1_000 }, (_, at) => [`field${at}`, at]);
+  expect(getErrorMessage(Object.fromEntries(fields))).toHaveLength(1_001);
 });
 
 it.each([

@@ -13,12 +13,13 @@ const store = defineStore({
     explode: () => explode(),
     start({ schedule, enqueue }) {
       schedule({ key: "a", afterMs: 0 }, "explode");
-      for (const name of ["once", "twice", "deep"] as const) enqueue(name);
+      for (const name of ["once", "twice", "deep", "plain"] as const) enqueue(name);
     },
   },
   jobs: {
     once: { maxAttempts: 1, run: () => explode() },
     twice: { maxAttempts: 2, retryDelayMs: 60_000, run: () => explode() },
+    plain: { maxAttempts: 1, run: () => Promise.reject({ status: 503, code: "DOWN" }) },
     deep: {
       maxAttempts: 1,
       run: () => Promise.reject({ message: "Deep", stack: "\n    at a (b.js:1:1)".repeat(500) }),
@@ -32,7 +33,7 @@ async function readErrors(options: Partial<StoreNodeOptions> = {}) {
   const { commands, jobs } = nodes[0] as (typeof nodes)[number];
   await run(commands.start());
   await world.runFor(3_000);
-  const names = ["timer:explode", "once", "twice", "deep"];
+  const names = ["timer:explode", "once", "twice", "deep", "plain"];
   const pages = names.map((name) =>
     jobs.list({ name, state: name === "twice" ? "delayed" : "failed" }),
   );
@@ -45,6 +46,12 @@ it("keeps the first frames of the stack, in a dead letter only", async () => {
     expect(error?.stack).toMatch(/^at explode \(.*stacks\.medium\.test/);
   expect(Object.keys(delayed ?? {})).toEqual(["message"]);
   expect(deep?.stack).toBe(Array(128).fill("at a (b.js:1:1)").join("\n"));
+});
+
+it("records the message or the fields of a thrown object that is not an Error", async () => {
+  const [, , , deep, plain] = await readErrors();
+  expect(deep?.message).toBe("Deep");
+  expect(plain).toEqual({ message: "{ status: 503, code: 'DOWN' }", code: "DOWN" });
 });
 
 it("records no stack if that is turned off", async () => {

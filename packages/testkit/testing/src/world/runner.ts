@@ -1,3 +1,4 @@
+import { getErrorMessage } from "@octopii/common";
 import { TestingError } from "../errors.ts";
 import { getMicrotaskDrain, runInMacrotask } from "../io/microtask-drain.ts";
 import type { EventLoop } from "./event-loop.ts";
@@ -81,7 +82,7 @@ export class Runner {
   #throwFailure(): void {
     const failure = this.#loop.failure;
     if (failure === null) return;
-    const cause = failure.error instanceof Error ? failure.error.message : String(failure.error);
+    const cause = getErrorMessage(failure.error);
     const message = `seed ${this.#seed}: ${failure.kind} event of ${failure.node} failed at ${failure.timeMs} ms: ${cause}`;
     throw new TestingError(failure.code, message, {
       cause: failure.error,
