@@ -80,6 +80,14 @@ describe("renderTable", () => {
     expect(renderTable(remote, 79, plain)[0]).toMatch(/address +state/);
   });
 
+  it("shows the size of each directory, also beside an address that does not fit", () => {
+    const disk = { directoryBytes: 230 * 2 ** 20 } as NodeStatus["disk"];
+    const render = (address: string) =>
+      renderTable([row(1, "up", { ...status(1, "leader", 1, 9), disk, address })], 79, plain);
+    expect(render("db-1:7001").join("\n")).toMatch(/size +address .*\n.* 230 MiB +db-1:7001/);
+    expect(render("long.".repeat(12))[1]).toMatch(/ 230 MiB +up$/);
+  });
+
   it("renders the same text with and without colours", () => {
     const coloured = renderTable(rows, 79, colourful).map(revealControls);
     expect(coloured.map(stripVTControlCharacters)).toEqual(renderTable(rows, 79, plain));

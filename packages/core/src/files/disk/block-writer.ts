@@ -62,6 +62,10 @@ export class BlockWriter {
     this.#settings = settings;
   }
 
+  get writtenBytes(): number {
+    return this.#position;
+  }
+
   /** Copies `chunk`, which the caller may then reuse. A later call reports a failed write. */
   async add(chunk: Uint8Array): Promise<void> {
     this.#isWaitingForSource = false;

@@ -35,6 +35,10 @@ interface WriteTarget extends Pick<BlockWriterSettings, "tag" | "turns"> {
 /** The puts whose bytes may wait for the disk at once. The rest of a burst waits its turn. */
 const maxReceiving = 128;
 
+/** The copies from before the start that one call of `measure` looks up, or finds on the disk. */
+const maxLookups = 50_000;
+const maxStats = 200;
+
 const ignore = (): void => undefined;
 
 /**
@@ -49,7 +53,13 @@ export class CopyStore {
   readonly fileSystem: FileSystem;
   readonly root: string;
   readonly folders: FolderSyncer;
-  readonly #ids = new Set<string>();
+  /** The size of each durable copy. It is 0 for one that {@link measure} has yet to reach. */
+  readonly #sizes = new Map<string, number>();
+  #copyBytes = 0;
+  /** The copies that {@link load} has found, from the first one that has not been measured. */
+  #unmeasured: Iterator<[id: string, bytes: number]> | null = null;
+  /** The writer of each temporary file, by its path. */
+  readonly #temporary = new Map<string, BlockWriter>();
 
   constructor(settings: CopyStoreSettings) {
     this.fileSystem = settings.fileSystem;
@@ -59,12 +69,47 @@ export class CopyStore {
   }
 
   /** The durable copies, from {@link load} on. They may be damaged. */
-  get ids(): ReadonlySet<string> {
-    return this.#ids;
+  get ids(): Iterable<string> {
+    return this.#sizes.keys();
   }
 
   has(id: string): boolean {
-    return this.#ids.has(id);
+    return this.#sizes.has(id);
+  }
+
+  /**
+   * Returns the size of the copies and the temporary files. The store counts what it writes and
+   * removes, because a folder with a million files is too slow to walk. A start reads only names,
+   * so each call also adds some of the copies from before it.
+   * @param findSize - Returns the size of a file's content, if that is known without the disk.
+   */
+  async measure(findSize: (id: string) => number | undefined): Promise<number> {
+    for (let lookups = 0, stats = 0; lookups < maxLookups && stats < maxStats; lookups++) {
+      const next = this.#unmeasured?.next();
+      if (next === undefined || next.done) break;
+      const [id, knownBytes] = next.value;
+      if (knownBytes > 0) continue;
+      const size = findSize(id);
+      if (size !== undefined) {
+        this.#setSize(id, measureCopy(size));
+        continue;
+      }
+      stats++;
+      const found = await this.fileSystem.stat(`${this.#getFolder(id)}/${id}`).catch(ignore);
+      // The copy may have been removed or replaced meanwhile.
+      if (found && this.#sizes.get(id) === 0) this.#setSize(id, found.size);
+    }
+    return this.#temporary.values().reduce((sum, one) => sum + one.writtenBytes, this.#copyBytes);
+  }
+
+  #setSize(id: string, bytes: number): void {
+    this.#copyBytes += bytes - (this.#sizes.get(id) ?? 0);
+    this.#sizes.set(id, bytes);
+  }
+
+  async #removeTemporary(path: string): Promise<void> {
+    this.#temporary.delete(path);
+    await this.fileSystem.remove(path).catch(ignore);
   }
 
   /** Returns the IDs of the copies on the disk, and changes nothing. */
@@ -83,8 +128,9 @@ export class CopyStore {
       await this.folders.make(folder);
       await this.folders.commit(folder);
       for (const name of names)
-        if (isFileId(name) && this.#getFolder(name) === folder) this.#ids.add(name);
+        if (isFileId(name) && this.#getFolder(name) === folder) this.#setSize(name, 0);
     }
+    this.#unmeasured = this.#sizes.entries();
   }
 
   async *#listFolders(): AsyncGenerator<{ folder: string; names: string[] }> {
@@ -123,7 +169,7 @@ export class CopyStore {
   }
 
   discard(tag: string): Promise<void> {
-    return this.fileSystem.remove(this.#getIncoming(tag)).catch(ignore);
+    return this.#removeTemporary(this.#getIncoming(tag));
   }
 
   /**
@@ -159,7 +205,8 @@ export class CopyStore {
     const folder = this.#getFolder(id);
     const remove = async (): Promise<void> => {
       await this.fileSystem.remove(`${folder}/${id}`).catch(ifMissing(undefined));
-      this.#ids.delete(id);
+      this.#setSize(id, 0);
+      this.#sizes.delete(id);
     };
     await this.folders.commit(folder, remove).catch(ifMissing(undefined));
   }
@@ -185,12 +232,13 @@ export class CopyStore {
       );
     } catch (error) {
       this.folders.forget();
-      await this.fileSystem.remove(temporary).catch(ignore);
+      await this.#removeTemporary(temporary);
       if (!this.has(id)) await this.remove(id).catch(ignore);
       throw toDiskError(error);
     }
     this.diskLoad.finishedOperations++;
-    this.#ids.add(id);
+    this.#setSize(id, this.#temporary.get(temporary)?.writtenBytes ?? 0);
+    this.#temporary.delete(temporary);
   }
 
   async #writeFile(
@@ -205,6 +253,7 @@ export class CopyStore {
       this.fileSystem.open(path, { mode: "create", durableWrites: hasDurableWrites });
     const load = this.diskLoad;
     const writer = new BlockWriter({ ...settings, load, claim, open, hasDurableWrites });
+    this.#temporary.set(path, writer);
     const throwWriteError = (error: unknown): never => {
       signal?.throwIfAborted();
       throw toDiskError(error);
@@ -230,7 +279,7 @@ export class CopyStore {
     } catch (error) {
       this.folders.forget();
       await writer.close().catch(ignore);
-      await this.fileSystem.remove(path).catch(ignore);
+      await this.#removeTemporary(path);
       throw error;
     } finally {
       claim.release();

@@ -54,6 +54,9 @@ export class PackStore {
   readonly #packs = new Map<string, readonly Pack[]>();
   /** The packs that still contain removed members, oldest first. */
   readonly #dirty = new Map<Pack, { index: Index; readonly ids: Set<string> }>();
+  /** The size of each pack's file, by its path. */
+  readonly #sizes = new Map<string, number>();
+  #bytes = 0;
 
   constructor(copies: CopyStore) {
     this.#copies = copies;
@@ -64,6 +67,11 @@ export class PackStore {
 
   get ids(): Iterable<string> {
     return this.#packs.keys();
+  }
+
+  /** The size of all packs, with the removed members that they still contain. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   has(id: string): boolean {
@@ -79,7 +87,11 @@ export class PackStore {
       const path = `${this.#folder}/${name}`;
       if (name.endsWith(".tmp") && !isReadOnly) await this.#fileSystem.remove(path);
       if (!name.endsWith(".pack")) return;
-      const list = await this.#withPack(path, readList).catch(ignoreBadSector);
+      const list = await this.#withPack(path, async (file) => {
+        const size = await file.size();
+        this.#setSize(path, size);
+        return readList(file, size);
+      }).catch(ignoreBadSector);
       if (list === null) this.unreadable.add(path);
       else this.#add(path, list);
     });
@@ -211,6 +223,8 @@ export class PackStore {
       const file = await this.#fileSystem.open(temporary, { mode: "create", durableWrites: true });
       await file.write(parts, 0).finally(() => file.close());
       await this.#fileSystem.rename(temporary, path);
+      const size = parts.reduce((sum, { length }) => sum + length, 0);
+      this.#setSize(path, size);
     } catch (error) {
       await this.#unlink(temporary).catch(() => this.unreadable.add(temporary));
       throw error;
@@ -222,8 +236,15 @@ export class PackStore {
     return use(file).finally(() => file.close().catch(ignore));
   }
 
-  #unlink(path: string): Promise<void> {
-    return this.#fileSystem.remove(path).catch(ifMissing(undefined));
+  async #unlink(path: string): Promise<void> {
+    await this.#fileSystem.remove(path).catch(ifMissing(undefined));
+    this.#setSize(path, 0);
+    this.#sizes.delete(path);
+  }
+
+  #setSize(path: string, bytes: number): void {
+    this.#bytes += bytes - (this.#sizes.get(path) ?? 0);
+    this.#sizes.set(path, bytes);
   }
 }
 
@@ -245,8 +266,7 @@ function listMembers(list: PackList): { id: string; start: number; end: number }
 }
 
 /** Returns the first intact one of a pack's two lists, or null. */
-async function readList(pack: File): Promise<PackList | null> {
-  const size = await pack.size();
+async function readList(pack: File, size: number): Promise<PackList | null> {
   const readOne = async (isFirst: boolean): Promise<PackList | null> => {
     const frame = new Uint8Array(frameBytes);
     await pack.read(frame, isFirst ? 0 : Math.max(0, size - frameBytes));

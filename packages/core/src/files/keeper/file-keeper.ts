@@ -163,6 +163,11 @@ export class FileKeeper implements Feature {
     return this.#writes.waitUntilIdle();
   }
 
+  /** Returns the size of the copies, packs and temporary files. Call it about once a second. */
+  async measureDisk(): Promise<number> {
+    return (await this.copies.measure((id) => this.#catalog.get(id)?.size)) + this.packs.bytes;
+  }
+
   /** Whether the file has a durable copy or is in a pack. It may be damaged. */
   hasCopy(id: string): boolean {
     return this.copies.has(id) || this.packs.has(id);

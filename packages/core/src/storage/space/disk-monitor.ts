@@ -38,6 +38,7 @@ export const diskLowMethod: OneWayMethod<boolean> = defineOneWay(
 export class DiskMonitor {
   usage: DiskUsage | null = null;
   readonly #node: NodeParts;
+  readonly #measureFiles: () => Promise<number>;
   readonly #reclaimer: SpaceReclaimer;
   readonly #gauge: DiskGauge;
   /** The other voters that are low on space, with the rounds until their reports expire. */
@@ -46,11 +47,15 @@ export class DiskMonitor {
   /** The folder that the alarm names. */
   #lowPath: string | null = null;
   #logPosition = "";
+  /** The size of the directory without the replicated files, as of its last listing. */
+  #listedBytes: number | null = null;
   /** The rounds since the log changed. */
   #idleRounds = 0;
 
-  constructor(node: NodeParts) {
+  /** @param measureFiles - Returns the size of the folder with the replicated files. */
+  constructor(node: NodeParts, measureFiles: () => Promise<number>) {
     this.#node = node;
+    this.#measureFiles = measureFiles;
     const { rpc, walrus } = node;
     this.#reclaimer = new SpaceReclaimer(node);
     const folders = [walrus === null ? "custom-log" : "log", "snapshots"];
@@ -143,9 +148,9 @@ export class DiskMonitor {
     const { directory, maxDataBytes } = this.#node.config;
     const { fileSystem, stateMachine } = this.#node.dependencies;
     const isListingDue = this.#isListingDue();
-    const directoryBytes =
-      (isListingDue ? undefined : this.usage?.directoryBytes) ??
-      (await measureDirectory(fileSystem, directory));
+    if (isListingDue || this.#listedBytes === null)
+      this.#listedBytes = await measureDirectory(fileSystem, directory);
+    const directoryBytes = this.#listedBytes + (await this.#measureFiles());
     const disk = await this.#gauge.findFullest(!isListingDue);
     const { freeBytes = null, totalBytes = null, freeInodes = null } = disk ?? {};
     const dataBytes = stateMachine.getDataBytes?.() ?? null;
@@ -173,7 +178,7 @@ export class DiskMonitor {
       group.alarms.raise({ type: "diskLow", message: this.#describeLowDisk(config.id) });
       // Reclaiming creates files before it removes any, so it cannot work without a free inode.
       if (lacksBytes && usage.freeInodes !== 0 && dependencies.stateMachine.snapshot !== undefined)
-        void this.#reclaimer.run(usage, minFreeBytes);
+        void this.#reclaimer.run(usage, this.#listedBytes ?? 0, minFreeBytes);
     } else {
       group.alarms.clear("diskLow");
       this.#reclaimer.reset();
@@ -199,7 +204,7 @@ async function measureDirectory(fileSystem: FileSystem, root: string): Promise<n
     let bytes = 0;
     for (const name of await fileSystem.readDirectory(directory)) {
       if (depth === 1 && name === applicationFolder) continue;
-      // The copies of replicated files are too many to list, and `status().files` has their size.
+      // The copies of replicated files are too many to list, and their store counts them.
       if (depth === 1 && name === blobsFolder) continue;
       if (++entries > maxEntries) break;
       const path = `${directory}/${name}`;

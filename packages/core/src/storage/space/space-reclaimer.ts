@@ -11,8 +11,8 @@ const snapshotTimeoutMs = 60_000;
  */
 export class SpaceReclaimer {
   readonly #node: NodeParts;
-  /** The size of the data at the last snapshot, and the smallest directory since. */
-  #baseline: { dataBytes: number; directoryBytes: number } | null = null;
+  /** The size of the data at the last snapshot, and the smallest `logBytes` since. */
+  #baseline: { dataBytes: number; logBytes: number } | null = null;
   #isBusy = false;
 
   constructor(node: NodeParts) {
@@ -27,8 +27,10 @@ export class SpaceReclaimer {
   /**
    * Removes compacted entries from the disk, and takes a snapshot if one is due. The WAL and Raft
    * log their own failures.
+   * @param logBytes - The size of the log, snapshots and state. It excludes the replicated files,
+   *   whose growth is no reason for a snapshot.
    */
-  async run(usage: DiskUsage, minFreeBytes: number): Promise<void> {
+  async run(usage: DiskUsage, logBytes: number, minFreeBytes: number): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;
     const { walrus, group } = this.#node;
@@ -37,8 +39,9 @@ export class SpaceReclaimer {
     const spareBytes = (usage.freeBytes ?? 0) - reservedBytes;
     if (walrus !== null && walrus.status().liveBytes < spareBytes)
       await walrus.reclaim().catch(() => undefined);
-    if ((usage.dataBytes ?? 0) < spareBytes && this.#isSnapshotDue(usage, minFreeBytes)) {
-      this.#baseline = { dataBytes: usage.dataBytes ?? 0, directoryBytes: usage.directoryBytes };
+    const dataBytes = usage.dataBytes ?? 0;
+    if (dataBytes < spareBytes && this.#isSnapshotDue(dataBytes, logBytes, minFreeBytes)) {
+      this.#baseline = { dataBytes, logBytes };
       // A full disk would stop the node, so this also drops the entries kept for a backup.
       await group.raft
         .snapshot({ timeoutMs: snapshotTimeoutMs, compact: "all" })
@@ -51,12 +54,11 @@ export class SpaceReclaimer {
    * After the first snapshot, another frees space only if the data has shrunk, or the log has grown
    * again. The thresholds keep a disk that stays low from causing a snapshot every second.
    */
-  #isSnapshotDue(usage: DiskUsage, minFreeBytes: number): boolean {
-    const dataBytes = usage.dataBytes ?? 0;
+  #isSnapshotDue(dataBytes: number, logBytes: number, minFreeBytes: number): boolean {
     if (this.#node.group.raft.status().appliedIndex === 0) return false;
     const baseline = this.#baseline;
     if (baseline === null || dataBytes < baseline.dataBytes * 0.9) return true;
-    baseline.directoryBytes = Math.min(baseline.directoryBytes, usage.directoryBytes);
-    return usage.directoryBytes > baseline.directoryBytes + minFreeBytes / 4;
+    baseline.logBytes = Math.min(baseline.logBytes, logBytes);
+    return logBytes > baseline.logBytes + minFreeBytes / 4;
   }
 }

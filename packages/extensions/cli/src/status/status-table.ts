@@ -1,7 +1,14 @@
 import type { MemberStatus, NodeStatus } from "@octopii/core";
 import { renderColumns } from "../data/row-table.ts";
 import type { NodeReport } from "../dev/node-process.ts";
-import { measureWidth, type Paint, plain, type Tone, truncate } from "../terminal/text.ts";
+import {
+  formatSize,
+  measureWidth,
+  type Paint,
+  plain,
+  type Tone,
+  truncate,
+} from "../terminal/text.ts";
 
 /** One row of the status table. */
 export type NodeRow = Pick<NodeReport, "address" | "pid" | "status"> & {
@@ -28,50 +35,50 @@ interface Cell {
 interface Column {
   readonly title: string;
   readonly numeric?: true;
-  /**
-   * In a narrow terminal, the columns with the highest rank are dropped first. Rank 0 is always
-   * shown.
-   */
-  readonly rank: number;
   readonly cell: (row: NodeRow, rows: readonly NodeRow[]) => Cell;
 }
 
 const nothing: Cell = { text: "-", tone: "quiet" };
 
 const columns: readonly Column[] = [
-  { title: "node", numeric: true, rank: 0, cell: ({ id }) => numberCell(id) },
-  { title: "role", rank: 0, cell: roleCell },
-  { title: "term", numeric: true, rank: 0, cell: ({ status }) => numberCell(status?.term) },
+  { title: "node", numeric: true, cell: ({ id }) => numberCell(id) },
+  { title: "role", cell: roleCell },
+  { title: "term", numeric: true, cell: ({ status }) => numberCell(status?.term) },
   {
     title: "commit",
     numeric: true,
-    rank: 0,
     cell: ({ status }) => numberCell(status?.commitIndex),
   },
   {
     title: "applied",
     numeric: true,
-    rank: 0,
     cell: ({ status }) => numberCell(status?.appliedIndex),
   },
-  { title: "lag", numeric: true, rank: 0, cell: lagCell },
-  { title: "address", rank: 1, cell: (row) => ({ text: getAddress(row) }) },
-  { title: "pid", numeric: true, rank: 2, cell: ({ pid }) => numberCell(pid) },
-  { title: "state", rank: 0, cell: stateCell },
+  { title: "lag", numeric: true, cell: lagCell },
+  { title: "size", numeric: true, cell: sizeCell },
+  { title: "address", cell: (row) => ({ text: getAddress(row) }) },
+  { title: "pid", numeric: true, cell: ({ pid }) => numberCell(pid) },
+  { title: "state", cell: stateCell },
 ];
+
+/** The columns to omit. The table uses the first choice with which it fits the terminal. */
+const omissions: readonly string[][] = [[], ["size"], ["pid"], ["pid", "size"], ["pid", "address"]];
+const optionalTitles = omissions.flat();
 
 /** Renders the status table, header first, with no line wider than `width`. */
 export function renderTable(rows: readonly NodeRow[], width: number, paint: Paint): string[] {
-  const hasPids = rows.some(({ pid }) => pid !== null);
-  const known = columns.filter(({ title }) => title !== "pid" || hasPids);
-  for (let rank = 2; rank >= 0; rank--) {
-    const shown = known.filter((column) => column.rank <= rank);
+  const known = columns.filter(
+    ({ title, cell }) =>
+      !optionalTitles.includes(title) || rows.some((row) => cell(row, rows) !== nothing),
+  );
+  for (const omitted of [...omissions, optionalTitles]) {
+    const shown = known.filter(({ title }) => !omitted.includes(title));
     for (const gap of ["  ", " "]) {
       const lines = layOut(shown, rows, gap, paint);
       if (lines.every((line) => measureWidth(line) <= width)) return lines;
     }
   }
-  const narrow = columns.filter(({ rank }) => rank === 0);
+  const narrow = columns.filter(({ title }) => !optionalTitles.includes(title));
   return layOut(narrow, rows, " ", plain).map((line) => truncate(line, width));
 }
 
@@ -167,6 +174,10 @@ function roleCell(row: NodeRow, rows: readonly NodeRow[]): Cell {
 function lagCell(row: NodeRow, rows: readonly NodeRow[]): Cell {
   const lag = getLag(row, rows);
   return lag ? { text: String(lag), tone: "warning" } : numberCell(lag);
+}
+
+function sizeCell({ status }: NodeRow): Cell {
+  return status?.disk ? { text: formatSize(status.disk.directoryBytes) } : nothing;
 }
 
 function stateCell({ state, status }: NodeRow): Cell {

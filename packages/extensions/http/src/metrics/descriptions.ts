@@ -82,7 +82,7 @@ export const descriptions: Readonly<Record<string, string>> = {
   octopii_store_job_oldest_waiting_seconds: "How long the oldest waiting job has been due.",
   octopii_store_job_attempts_total: "Attempts of jobs that have ended, on any worker.",
   octopii_store_job_attempt_seconds_total: "The total duration of those attempts.",
-  octopii_disk_used_bytes: "The size of the node's own files in the data directory.",
+  octopii_disk_used_bytes: "The size of the node's log, snapshots, state and replicated files.",
   octopii_disk_free_bytes: "The space left on the data directory's file system.",
   octopii_disk_free_inodes: "The inodes left on the data directory's file system.",
   octopii_disk_size_bytes: "The size of the data directory's file system.",
