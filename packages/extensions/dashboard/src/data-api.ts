@@ -31,6 +31,8 @@ export interface ShownRow {
 export interface ShownPage {
   readonly rows: readonly ShownRow[];
   readonly cursor: string | undefined;
+  /** Explains how a day among the terms was searched. */
+  readonly note?: string | undefined;
 }
 
 /** A holder of a lock or a leader, or one that waits to become it. */

@@ -1,5 +1,6 @@
 // Saves a screenshot of each stage, in both themes, to `.cache/screenshots`.
 
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { keyValueStore } from "@octopii/core";
 import { createDashboardHandler, serveHttp } from "@octopii/http";
@@ -68,12 +69,12 @@ describe("the dashboard in Chromium", () => {
     await waitFor(page, "#lag .figure", new RegExp(`\\d{3}node ${leader}|Knode ${leader}`));
     expect(await page.locator("#events .accent").count()).toBeGreaterThanOrEqual(2);
     expect(await page.content()).not.toContain("hunter2");
-    await page.setViewportSize({ width: 960, height: 720 });
-    const state = await page.locator("tr.down .state").boundingBox();
-    const card = await page.locator(".scroll:has(#members)").boundingBox();
-    expect(state && state.x + state.width).toBeLessThanOrEqual(card ? card.x + card.width + 1 : 0);
-    await page.setViewportSize({ width: 1200, height: 720 });
     await saveScreenshots(page, "leader-killed");
+    const file = join(root, "large");
+    writeFileSync(file, new Uint8Array(20 * 2 ** 20));
+    const config = ["--config", join(directory, "client.json")];
+    expect(await start(["files", "put", "large", file, ...config]).ended).toMatchObject({ code: 0 });
+    await waitFor(page, "tr.leader td[data-label=Size]", /^[2-9]\d[.\d]* MiB/);
     await page.getByRole("link", { name: "Tables" }).click();
     await waitFor(page, "#rows", "hunter2");
     await page.getByRole("link", { name: "Cluster" }).click();

@@ -23,6 +23,7 @@ import {
   borrowPage,
   closeBrowser,
   executablePath,
+  expectFit,
   open,
   saveScreenshots,
   waitFor,
@@ -196,6 +197,25 @@ describe("the server of octopii dashboard", () => {
     expect(await find("drafts", "[draft")).toContain('"value":1');
   });
 
+  it("finds the rows of a whole day by its date", async () => {
+    const times = ["09T23:59:59.999", "10T00:00:00.000", "10T23:59:59.999", "11T00:00:00.000"];
+    const rows = times.map((time, at) => {
+      const text = `2030-01-${time}Z`;
+      return { table: "visits", key: `${text} ${at}`, value: { at, date: new Date(text), text } };
+    });
+    await admin.edit(rows);
+    const find = async (index: string | undefined, operator: string, ...more: string[]) => {
+      const query = { table: "visits", index, operator, terms: ["2030-01-10", ...more] };
+      const page = JSON.parse(await text(await post(url, "rows", query)));
+      return [page.rows.map((row: (typeof rows)[number]) => row.value.at).join(), page.note];
+    };
+    for (const index of ["date", "text", undefined]) {
+      const found = await Promise.all(["equal", "lte", "gte"].map((one) => find(index, one)));
+      expect(found.map(([keys]) => keys)).toEqual(["1,2", "0,1,2", "1,2,3"]);
+    }
+    expect(await find("date", "gte", "0")).toEqual(["1", expect.stringContaining("Only exactly")]);
+  });
+
   it("refuses a blank key, and gives no advice about a shell", async () => {
     const add = async (key: string, json: string) =>
       text(await post(url, "edit", { table: "drafts", key, text: json }));
@@ -237,6 +257,8 @@ describe("the data pages in Chromium", () => {
     await expectKeys(page, ['"120"', '"140"']);
     await admin.edit([{ table: "users", key: "120" }]);
     await expectKeys(page, ['"140"']);
+    await waitFor(page, "#rows", /"team".*0n/);
+    await waitFor(page, "#note", "whole day in UTC");
   });
 
   it("edits and deletes a row only if it has not changed", async () => {
@@ -291,9 +313,11 @@ describe("the data pages in Chromium", () => {
     await expectEscaped(page, "#timers");
     await goTo(page, "Cron");
     await waitFor(page, "#cron", "reportcommand0 3 * * *Europe/Paris");
+    await expectFit(page, "cron");
     await goTo(page, "Locks");
     await expectEscaped(page, "#locks code");
     await waitFor(page, "#locks", /electionholding\d/);
+    await expectFit(page, "locks");
     await goTo(page, "Handlers");
     await waitFor(page, "#handlers tr:has(.bad)", "chargeCard");
     const timer = setInterval(() => void node.queries.countUsers(), 20);
@@ -324,6 +348,8 @@ describe("the data pages in Chromium", () => {
     await click(page, "Confirm: delete");
     await expect.poll(getStatus).toMatchObject({ counts: { delayed: 0, cancelled: 0 } });
     await page.goto(`${url}#page=timers&command=remind`);
+    await waitFor(page, "#timers", "Run now");
+    await expectFit(page, "timers");
     await click(page, "Run now");
     await expect.poll(() => admin.get("notes", ["reminder", 1])).toMatchObject({ value: markup });
   });
@@ -372,6 +398,15 @@ describe("the data pages in Chromium", () => {
     await page.getByText(id).waitFor({ state: "detached" });
     await retry.click({ trial: true });
     await retry.dispatchEvent("click", { detail: 2 });
+    const refusal = { status: 400, body: "The job is gone." };
+    await page.route("**/api/controlJob", (route) => route.fulfill(refusal), { times: 1 });
+    await click(page, "Retry");
+    const alert = await page.getByText("Retry: The job is gone.").boundingBox();
+    expect(await page.evaluate("scrollY")).toBeGreaterThan(720);
+    expect(alert?.y).toSatisfy((top: number) => top > 0 && top < 700);
+    await click(page, "Delete");
+    await expectFit(page, "failed-retry");
+    await click(page, "Dismiss");
     await click(page, "Next");
     await expect.poll(() => page.locator("#jobs tr").count()).toBe(wanted - 51);
     expect(await countFailed()).toBe(wanted - 1);
@@ -380,11 +415,14 @@ describe("the data pages in Chromium", () => {
     await expect.poll(() => page.locator("#jobs tr").count()).toBe(50);
   });
 
-  it("shows keys that differ only in spaces or accents differently", async () => {
-    const keys = ["a b", "a  b", "a\u00a0b", "a b ", "\u00e9", "e\u0301"];
+  it("shows keys that differ only in spaces, accents or their ends differently", async () => {
+    const long = [1, 2, "3".repeat(200)].map((end) => `customer:acme-corporation:order ${end}`);
+    const keys = ["a b", "a  b", "a\u00a0b", "a b ", "\u00e9", "e\u0301", ...long];
     await admin.edit(keys.map((key) => ({ table: "labels", key, value: 1 })));
     const page = await open(url);
     await page.goto(`${url}#page=tables&table=labels`);
+    await waitFor(page, "#rows .key", "order 2");
+    await expectFit(page, "keys");
     await click(page, '"a \\u0020b"');
     expect(await page.locator("dialog h2").textContent()).toBe('labels · "a \\u0020b"');
     const shown = await page.locator("#rows button").allInnerTexts();

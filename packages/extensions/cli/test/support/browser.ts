@@ -55,7 +55,25 @@ export async function open(url: string): Promise<Page> {
 export const waitFor = (page: Page, selector: string, hasText: RegExp | string): Promise<void> =>
   page.locator(selector, { hasText }).first().waitFor();
 
-/** Saves the page in both themes, and checks that it fits a phone. */
+/** Returns the elements that a parent or their own box clips, as their text. */
+const listClipped = (page: Page, selector: string): Promise<string[]> =>
+  page.evaluate(`[...document.querySelectorAll(${JSON.stringify(selector)})].filter((one) => {
+    const { right } = one.getBoundingClientRect();
+    for (let box = one; box !== null; box = box.parentElement)
+      if (right > box.getBoundingClientRect().right + 1) return true;
+    return one.scrollWidth > one.clientWidth + 1;
+  }).map((one) => one.textContent)`);
+
+/** Checks that a window of 960 pixels shows each key, and each column except a table's fields. */
+export async function expectFit(page: Page, name: string): Promise<void> {
+  await page.setViewportSize({ width: 960, height: 720 });
+  await page.screenshot({ path: join(cache, "screenshots", `${name}-960.png`) });
+  const selector = "html, td .key, nav a span, .scroll:not(:has(.data))";
+  expect(await listClipped(page, selector)).toEqual([]);
+  await page.setViewportSize(viewport);
+}
+
+/** Saves the page in both themes, and checks that it fits a small window and a phone. */
 export async function saveScreenshots(page: Page, name: string): Promise<void> {
   const images: Buffer[] = [];
   for (const colorScheme of ["light", "dark"] as const) {
@@ -64,6 +82,7 @@ export async function saveScreenshots(page: Page, name: string): Promise<void> {
     images.push(await page.screenshot({ path, fullPage: true }));
   }
   expect(images[0]?.equals(images[1] as Buffer)).toBe(false);
+  await expectFit(page, name);
   await page.setViewportSize({ width: 390, height: 780 });
   await page.screenshot({ path: join(cache, "screenshots", `${name}-phone.png`), fullPage: true });
   expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);

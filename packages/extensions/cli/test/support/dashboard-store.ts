@@ -21,6 +21,9 @@ const base = defineStore({
     prices: table<number, number>(),
     drafts: table<number>(),
     labels: table<number>(),
+    visits: table<{ at: number; date: Date; text: string }>()
+      .index("date", ["date", "at"])
+      .index("text", ["text"]),
     notes: table<unknown, [string, number]>(),
   },
   commands: {

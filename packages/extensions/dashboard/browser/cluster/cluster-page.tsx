@@ -83,7 +83,9 @@ function renderMember(member: MemberRow, index: number) {
       <td>
         <span class={`badge ${roleTones[role] ?? "warn"}`}>{role}</span>
       </td>
-      <td class="muted">{member.address ?? "–"}</td>
+      <td class="muted">
+        <span class="key">{member.address ?? "–"}</span>
+      </td>
       <td class="number">{formatCount(member.term)}</td>
       <td class="number">{formatCount(member.appliedIndex)}</td>
       <td class="number">{formatCount(member.lag)}</td>

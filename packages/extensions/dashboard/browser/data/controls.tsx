@@ -1,6 +1,7 @@
 import type { ComponentChildren, RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { getMessage } from "../shared/format.ts";
+import { useEventValue } from "../shared/use-poll.ts";
 import { type Route, toHref } from "./route.ts";
 import { reveal, revealLines } from "./value.tsx";
 
@@ -9,6 +10,30 @@ export function Failure({ error }: { readonly error: string | undefined }) {
   return (
     <div class="notice bad" role="alert">
       {revealLines(error)}
+    </div>
+  );
+}
+
+/** The last action's error. It is not kept in the action's row, which may vanish meanwhile. */
+let actionError: string | undefined;
+
+function setActionError(error: string | undefined): void {
+  actionError = error;
+  dispatchEvent(new Event("actionerror"));
+}
+const clearActionError = (): void => setActionError(undefined);
+addEventListener("hashchange", clearActionError);
+
+/** Shows the error of an action at the bottom of the view, wherever its list is scrolled to. */
+export function ActionFailure() {
+  const error = useEventValue("actionerror", () => actionError);
+  if (error === undefined) return null;
+  return (
+    <div class="notice bad pinned">
+      <div role="alert">{revealLines(error)}</div>
+      <button type="button" onClick={clearActionError}>
+        Dismiss
+      </button>
     </div>
   );
 }
@@ -64,7 +89,6 @@ const isRepeated = (event: MouseEvent): boolean => event.detail > 1;
 export function Action(props: {
   readonly label: string;
   readonly run: () => Promise<unknown>;
-  readonly onError: (error: string | undefined) => void;
   readonly isDestructive?: boolean;
   readonly isPrimary?: boolean;
 }) {
@@ -77,10 +101,10 @@ export function Action(props: {
     if (isRepeated(event) || !isReady) return;
     if (props.isDestructive && state === "idle") return setState("confirming");
     setState("running");
-    props.onError(undefined);
+    clearActionError();
     void props
       .run()
-      .catch((error: unknown) => props.onError(getMessage(error)))
+      .catch((error: unknown) => setActionError(`${props.label}: ${getMessage(error)}`))
       .finally(() => setState("idle"));
   };
   return (
@@ -105,7 +129,11 @@ export function Drawer(props: {
   readonly children: ComponentChildren;
 }) {
   const dialog = useRef<HTMLDialogElement>(null);
-  useLayoutEffect(() => dialog.current?.showModal(), []);
+  useLayoutEffect(() => {
+    dialog.current?.showModal();
+    clearActionError();
+    return clearActionError;
+  }, []);
   return (
     <dialog ref={dialog} onClose={props.onClose} aria-label={reveal(props.title)}>
       <div class="stack">
@@ -117,6 +145,7 @@ export function Drawer(props: {
         </div>
         {props.children}
       </div>
+      <ActionFailure />
     </dialog>
   );
 }
@@ -134,7 +163,7 @@ export function OpenableRow(props: {
       onClick={(event) => isRepeated(event) || props.onOpen()}
     >
       <td>
-        <button type="button" class="link">
+        <button type="button" class="link key">
           {reveal(props.label)}
         </button>
       </td>

@@ -25,10 +25,12 @@ export function CronPage({ store }: PageProps) {
           const href = toHref({ page: "jobs", type: key });
           return (
             <tr key={key}>
-              <td>{reveal(key)}</td>
+              <td>
+                <span class="key">{reveal(key)}</span>
+              </td>
               <td>{store.commands.includes(key) ? "command" : <a href={href}>job</a>}</td>
               <td>
-                <Value value={schedule} />
+                <code class="key">{reveal(schedule ?? "")}</code>
               </td>
               <td>{reveal(zone ?? "")}</td>
               <td>
@@ -54,7 +56,9 @@ export function LocksPage() {
       <Grid id="locks" headings={headings}>
         {data?.claims.map(({ name, kind, position, token, lease, value }) => (
           <tr key={`${position} ${name}`}>
-            <td>{reveal(name)}</td>
+            <td>
+              <span class="key">{reveal(name)}</span>
+            </td>
             <td>{reveal(kind)}</td>
             <td>
               <span class={token ? "badge good" : "badge"}>{token ? "holding" : "waiting"}</span>

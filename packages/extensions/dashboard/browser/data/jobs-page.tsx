@@ -18,7 +18,6 @@ import { formatJson, reveal, revealLines, Time, Value } from "./value.tsx";
 
 type JobType = Output<"jobTypes">[number];
 type Job = NonNullable<Output<"job">>;
-type OnError = (error: string | undefined) => void;
 
 /** The tone of each state, and the time that the list shows for it. */
 const states = {
@@ -82,14 +81,13 @@ function JobList({ route, store, type }: PageProps & { readonly type: JobType })
   const state = stateNames.find((one) => one === route.state) ?? firstState;
   const paging = usePaging(state);
   const { data, error } = useRead("jobs", { name, state, cursor: paging.cursor });
-  const [failure, setFailure] = useState<string>();
   const [, timeHeading, timeField] = states[state];
   const isCompleted = state === "completed";
   const headings = ["Id", "#Attempts", timeHeading, isCompleted ? "Result" : "Input", ""];
   const selection = { page: "jobs", type: name, state };
   return (
     <section class="stack">
-      <TypeHeader route={selection} type={type} mayEdit={store.mayEdit} onError={setFailure} />
+      <TypeHeader route={selection} type={type} mayEdit={store.mayEdit} />
       <nav id="states" class="tabs">
         {stateNames.map((one) => (
           <NavLink
@@ -104,7 +102,7 @@ function JobList({ route, store, type }: PageProps & { readonly type: JobType })
           </NavLink>
         ))}
       </nav>
-      <Failure error={failure ?? error} />
+      <Failure error={error} />
       {Boolean(data?.jobs.length) && (
         <Grid id="jobs" headings={headings}>
           {data?.jobs.map((job) => (
@@ -121,7 +119,7 @@ function JobList({ route, store, type }: PageProps & { readonly type: JobType })
                 <Value value={isCompleted ? job.result : job.input} />
                 {job.error && <div class="error bad">{reveal(job.error.message)}</div>}
               </td>
-              <td class="actions">{store.mayEdit && renderActions(job, setFailure)}</td>
+              <td class="actions">{store.mayEdit && renderActions(job)}</td>
             </OpenableRow>
           ))}
         </Grid>
@@ -132,7 +130,7 @@ function JobList({ route, store, type }: PageProps & { readonly type: JobType })
   );
 }
 
-function TypeHeader(props: { route: Route; type: JobType; mayEdit: boolean; onError: OnError }) {
+function TypeHeader(props: { route: Route; type: JobType; mayEdit: boolean }) {
   const { name, counts, isPaused, attempts, oldestWaitingMs } = props.type;
   const action = isPaused ? "resume" : "pause";
   const facts = [
@@ -154,25 +152,19 @@ function TypeHeader(props: { route: Route; type: JobType; mayEdit: boolean; onEr
         }}
       />
       {props.mayEdit && counts.failed > 0 && (
-        <Action
-          label="Retry all failed"
-          isDestructive
-          run={() => write("retryJobs", { name })}
-          onError={props.onError}
-        />
+        <Action label="Retry all failed" isDestructive run={() => write("retryJobs", { name })} />
       )}
       {props.mayEdit && !name.startsWith("timer:") && (
         <Action
           label={capitalize(action)}
           run={() => write("controlJob", { action, target: name })}
-          onError={props.onError}
         />
       )}
     </div>
   );
 }
 
-function renderActions({ id, state }: Job, onError: OnError) {
+function renderActions({ id, state }: Job) {
   const isFinished = state === "completed" || state === "cancelled";
   const actions = state === "failed" ? (["retry", "delete"] as const) : undefined;
   return (actions ?? [isFinished ? ("delete" as const) : ("cancel" as const)]).map((action) => (
@@ -181,19 +173,17 @@ function renderActions({ id, state }: Job, onError: OnError) {
       label={capitalize(action)}
       isDestructive={action !== "retry"}
       run={() => write("controlJob", { action, target: id })}
-      onError={onError}
     />
   ));
 }
 
 function JobDetails(props: { id: string; mayEdit: boolean; onClose: () => void }) {
   const { data: job, error } = useRead("job", { id: props.id });
-  const [failure, setFailure] = useState<string>();
   return (
     <Drawer title={`Job ${props.id}`} onClose={props.onClose}>
-      <Failure error={failure ?? error} />
+      <Failure error={error} />
       {job === null && <p class="empty">This job does not exist, or is no longer kept.</p>}
-      {job && props.mayEdit && <div class="toolbar">{renderActions(job, setFailure)}</div>}
+      {job && props.mayEdit && <div class="toolbar">{renderActions(job)}</div>}
       {job && <JobFacts job={job} />}
     </Drawer>
   );

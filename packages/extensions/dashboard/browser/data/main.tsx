@@ -1,7 +1,7 @@
 import { render } from "preact";
 import { Frame, useCluster } from "../cluster/frame.tsx";
 import { useRead } from "./api.ts";
-import { Failure, NavLink } from "./controls.tsx";
+import { ActionFailure, Failure, NavLink } from "./controls.tsx";
 import { CronPage, LocksPage } from "./coordination-pages.tsx";
 import { HandlersPage } from "./handlers-page.tsx";
 import { JobsPage } from "./jobs-page.tsx";
@@ -49,7 +49,12 @@ function StoreApp(cluster: ReturnType<typeof useCluster>) {
   const placeholder =
     error === undefined ? <p class="empty">Loading…</p> : <Failure error={error} />;
   const page = current && (store ? <current.Page route={route} store={store} /> : placeholder);
-  return <Frame {...cluster} advice={advice} badge={badge} tabs={tabs} page={page} />;
+  return (
+    <>
+      <Frame {...cluster} advice={advice} badge={badge} tabs={tabs} page={page} />
+      <ActionFailure />
+    </>
+  );
 }
 
 render(<App />, document.body);

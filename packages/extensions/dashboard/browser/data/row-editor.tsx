@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import type { ShownRow } from "../../src/index.ts";
 import { write } from "./api.ts";
-import { Action, Drawer, Failure } from "./controls.tsx";
+import { Action, Drawer } from "./controls.tsx";
 import { formatJson, Time } from "./value.tsx";
 
 /** Shows a row as it was when it was opened. A write fails if the row has changed since. */
@@ -15,7 +15,6 @@ export function RowEditor(props: {
   const { table, row, mayEdit, onClose } = props;
   const [key, setKey] = useState(row?.key ?? "");
   const [text, setText] = useState(() => formatJson(row === undefined ? {} : row.value));
-  const [error, setError] = useState<string>();
   const previous = row && { value: row.value };
   const submit = (text?: string) => write("edit", { table, key, text, previous }).then(onClose);
   return (
@@ -47,11 +46,10 @@ export function RowEditor(props: {
         JSON, with tags for other types: <code>{'{"$date": "2030-01-31"}'}</code>, $bigint, $bytes,
         $set and $map.
       </small>
-      <Failure error={error} />
       {mayEdit && (
         <div class="toolbar">
-          <Action label="Save" isPrimary run={() => submit(text)} onError={setError} />
-          {row && <Action label="Delete" isDestructive run={() => submit()} onError={setError} />}
+          <Action label="Save" isPrimary run={() => submit(text)} />
+          {row && <Action label="Delete" isDestructive run={() => submit()} />}
         </div>
       )}
     </Drawer>

@@ -7,7 +7,7 @@ import { Empty, Failure, NavLink, OpenableRow, Pager, usePaging } from "./contro
 import { Lookup, type Table } from "./lookup.tsx";
 import type { PageProps } from "./route.ts";
 import { RowEditor } from "./row-editor.tsx";
-import { getFields, reveal, Time, Value } from "./value.tsx";
+import { getFields, reveal, shorten, Time, Value } from "./value.tsx";
 
 const maxColumns = 30;
 /** Measuring reads a whole table, so it is repeated rarely, and rarer for a large one. */
@@ -105,6 +105,7 @@ function TableView(props: {
       </div>
       <Lookup table={table} query={query} onChange={setQuery} />
       <Failure error={error} />
+      {data?.note && <small id="note">{data.note}</small>}
       {data && <Rows rows={data.rows} onOpen={(row) => setOpened({ row })} />}
       {error === undefined && (
         <Empty items={data?.rows}>{query.terms.length > 0 ? "No row matches." : "No rows."}</Empty>
@@ -148,7 +149,9 @@ function Rows({ rows, onOpen }: { rows: readonly ShownRow[]; onOpen: (row: Shown
           <tr>
             <th>Key</th>
             {(hasColumns ? names : ["Value"]).map((name) => (
-              <th key={name}>{reveal(name.slice(0, 60))}</th>
+              <th key={name}>
+                <span class="key">{reveal(shorten(name))}</span>
+              </th>
             ))}
             {hasExpiry && <th>Expires</th>}
           </tr>

@@ -1,4 +1,3 @@
-import { useState } from "preact/hooks";
 import { formatCompact } from "../shared/format.ts";
 import { Grid } from "../shared/grid.tsx";
 import { type Output, useRead, write } from "./api.ts";
@@ -43,7 +42,6 @@ function TimerList(props: Output<"timerCommands">[number] & { readonly mayEdit: 
   const { command, isPaused, isProtected } = props;
   const paging = usePaging();
   const { data, error } = useRead("timers", { command, cursor: paging.cursor });
-  const [failure, setFailure] = useState<string>();
   const renderAction = (action: keyof typeof labels, target: string | undefined) =>
     props.mayEdit &&
     !isProtected &&
@@ -52,7 +50,6 @@ function TimerList(props: Output<"timerCommands">[number] & { readonly mayEdit: 
         label={labels[action]}
         isDestructive={action === "cancel"}
         run={() => write("controlTimer", { action, target })}
-        onError={setFailure}
       />
     );
   return (
@@ -63,11 +60,13 @@ function TimerList(props: Output<"timerCommands">[number] & { readonly mayEdit: 
         </h2>
         {renderAction(isPaused ? "resume" : "pause", command)}
       </div>
-      <Failure error={failure ?? error} />
+      <Failure error={error} />
       <Grid id="timers" headings={["Key", "Due", "#Attempts", "Input", ""]}>
         {data?.timers.map(({ key, dueAt, attempts, input }, index) => (
           <tr key={key ?? index}>
-            <td>{reveal(key ?? "–")}</td>
+            <td>
+              <span class="key">{reveal(key ?? "–")}</span>
+            </td>
             <td>
               <Time time={dueAt} isShort />
             </td>

@@ -36,21 +36,26 @@ export function getFields(value: unknown): Map<string, unknown> | undefined {
 }
 
 function summarize(value: unknown): [kind: string, text: string] {
-  if (value === "") return ["object", '""'];
+  // Only a string has quotes, so that "42" and "true" differ from 42 and true without color.
+  if (typeof value === "string") return ["string", JSON.stringify(value)];
   if (typeof value !== "object" || value === null) return [typeof value, String(value)];
   const [[tag, content] = [], ...others] = Object.entries(value);
+  if (others.length === 0 && tag === "$bigint") return ["number", `${content}n`];
+  if (others.length === 0 && tag === "$number") return ["number", content];
   if (others.length === 0 && tag === "$undefined") return ["object", "undefined"];
-  if (others.length === 0 && (tag === "$bigint" || tag === "$number")) return ["number", content];
   if (others.length === 0 && (tag === "$date" || tag?.startsWith("$Temporal.")))
     return ["tag", content];
   return ["object", JSON.stringify(value)];
 }
 
-/** Shows the start of a value on one line, in the color of its type. */
+export const shorten = (text: string): string =>
+  text.length > maxCellChars ? `${text.slice(0, maxCellChars)}…` : text;
+
+/** Shows the start of a value, in the color of its type. */
 export function Value({ value }: { readonly value: unknown }) {
   if (value === undefined) return null;
   const [kind, text] = summarize(value);
-  const shown = reveal(text.length > maxCellChars ? `${text.slice(0, maxCellChars)}…` : text);
+  const shown = reveal(shorten(text));
   return (
     <code class={`value-${kind}`} title={shown}>
       {shown}
