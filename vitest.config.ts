@@ -44,7 +44,7 @@ const specialTests = matchTests("*.slow", "*.mocked", "*.root", "*.long");
 
 function createProject(name: string, isolate: boolean, include: string[], except: string[] = []) {
   // A slow test may need several seconds of a core that it shares with other tests' processes.
-  const timeout = (name.startsWith("slow") ? 120_000 : 30_000) * slowdown;
+  const timeout = (/^(slow|long)/.test(name) ? 120_000 : 30_000) * slowdown;
   const test = {
     name,
     isolate,

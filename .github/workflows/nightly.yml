@@ -64,6 +64,8 @@ jobs:
           - slow-migrations
           - without-quic
           - frameworks
+          - nextjs
+          - deployments
           - upgrade
           - model
           - files

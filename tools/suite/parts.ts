@@ -23,6 +23,9 @@ const testsWithoutQuic = [
   "integration/dev",
 ];
 
+/** The tests of deployments that need neither root nor containers. */
+const deploymentTests = ["chart.long", "rolling-update.long", "starter-deploy.long"];
+
 const build: Part = { name: "build", command: ["pnpm", "build"] };
 
 /** Lists the parts of each tier, in order. They write their counts to `directory`. */
@@ -79,6 +82,8 @@ function listLongParts(directory: string): Part[] {
     ...listLongModeParts(directory),
     { ...createVitestPart(directory, "without-quic", testsWithoutQuic), env: withoutQuic },
     createVitestPart(directory, "frameworks", ["--project=long", "frameworks.long"]),
+    createVitestPart(directory, "nextjs", ["--project=long", "nextjs.long"]),
+    createVitestPart(directory, "deployments", ["--project=long", ...deploymentTests]),
     createVitestPart(directory, "upgrade", ["--project=long", "compatibility/"]),
     createVitestPart(directory, "model", ["--project=long", "tools/model/"]),
     createVitestPart(directory, "slow-links", ["--project=long", "slow-links.long"]),
