@@ -62,7 +62,7 @@ export function forbidPromises<T>(
   run: () => T,
   createError: ((problem: string, cause: Error) => Error) | null,
 ): T {
-  if (process.versions.bun !== undefined) return run();
+  if (created === undefined && process.versions.bun !== undefined) return run();
   const removeHook = created === undefined ? v8.promiseHooks.onInit(recordPromise) : undefined;
   const promises = created ?? [];
   const outer = running;
