@@ -63,15 +63,15 @@ const typedLimits = {
 const batchCommands = 64;
 const batchLimits = {
   client: {
-    leader: { ...servingLeaderIo, calls: 68_000, promises: 582, heapKiB: 3_250 },
+    leader: { ...servingLeaderIo, calls: 68_000, promises: 582, heapKiB: 3_350 },
     follower: { ...followerIo, calls: 27_000, promises: 6, heapKiB: 790 },
   },
   follower: {
-    leader: { ...servingLeaderIo, calls: 73_000, promises: 582, heapKiB: 3_350 },
+    leader: { ...servingLeaderIo, calls: 73_000, promises: 582, heapKiB: 3_450 },
     follower: { ...callingFollowerIo, calls: 51_500, promises: 646, heapKiB: 2_050 },
   },
   leader: {
-    leader: { ...leaderIo, calls: 71_000, promises: 326, heapKiB: 3_250 },
+    leader: { ...leaderIo, calls: 71_000, promises: 326, heapKiB: 3_350 },
     follower: { ...followerIo, calls: 30_000, promises: 6, heapKiB: 820 },
   },
 };

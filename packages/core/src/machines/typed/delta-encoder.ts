@@ -1,9 +1,22 @@
 import { NativeDate, newValues, TemporalText } from "@octopii/common";
 import type { Codec } from "@octopii/rpc";
-import { heads, simpleValues } from "./cbor-heads.ts";
 
+/** The first bytes of CBOR's items (RFC 8949 §3). */
+const heads = {
+  unsigned: 0x00,
+  negative: 0x20,
+  bytes: 0x40,
+  text: 0x60,
+  array: 0x80,
+  tag: 0xc0,
+  date: 0xc1,
+  simple: 0xe0,
+  float64: 0xfb,
+} as const;
 /** RFC 8746 §2. */
 const uint8ArrayTag = 64;
+/** CBOR numbers these from 20 on (RFC 8949 §3.3). */
+const simpleValues: readonly unknown[] = [false, true, null, undefined];
 /** The longest item without content is a float of 9 bytes, after a date's tag. */
 const maxHeadBytes = 10;
 /** Larger than almost all entries and parts of a snapshot. */
@@ -84,14 +97,11 @@ export class DeltaEncoder {
     if (text.length > maxShortLength || !this.#hasRoom(text.length)) return false;
     const start = this.#end;
     this.#writeHead(heads.text, text.length);
-    const buffer = this.#buffer;
-    const offset = this.#end;
     let allBits = 0;
     for (let at = 0; at < text.length; at++) {
-      // V8 has many representations of strings, so looking up the method on each one is slow.
-      const code = String.prototype.charCodeAt.call(text, at);
+      const code = text.charCodeAt(at);
       allBits |= code;
-      buffer[offset + at] = code;
+      this.#buffer[this.#end + at] = code;
     }
     const isAscii = allBits < 0x80;
     this.#end = isAscii ? this.#end + text.length : start;
@@ -130,12 +140,8 @@ export class DeltaEncoder {
 
   /** An argument below 24 is in the first byte. 24, 25 and 26 announce one of 1, 2 or 4 bytes. */
   #writeHead(head: number, argument: number): void {
-    if (argument < 24) {
-      this.#buffer[this.#end++] = head | argument;
-      return;
-    }
-    const size = argument < 2 ** 8 ? 1 : argument < 2 ** 16 ? 2 : 4;
-    this.#buffer[this.#end++] = head | (24 + (size >> 1));
+    const size = argument < 24 ? 0 : argument < 2 ** 8 ? 1 : argument < 2 ** 16 ? 2 : 4;
+    this.#buffer[this.#end++] = head | (size === 0 ? argument : 24 + (size >> 1));
     for (let shift = 8 * (size - 1); shift >= 0; shift -= 8)
       this.#buffer[this.#end++] = argument >>> shift;
   }
