@@ -31,9 +31,7 @@ describe.each([2, 100])("with %i dates", (length) => {
 
   it("keeps its time when the date of a finished query changes", () => {
     const stored = store(create());
-    const kept = readState(stored, (state) => (state as State).at);
-    expect(() => kept.setTime(9)).toThrow("read-only");
-    Date.prototype.setTime.call(kept, 9);
+    readState(stored, (state) => (state as State).at).setTime(9);
     expect(JSON.stringify(openQuery(stored))).toBe(JSON.stringify(create()));
     expect(hashState(stored)).toBe(hashState(store(create())));
     record(stored, ({ at }: State) => expect(at).toStrictEqual(new Date(5)));

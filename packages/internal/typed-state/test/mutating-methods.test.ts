@@ -1,33 +1,11 @@
-import { isDeepStrictEqual } from "node:util";
 import { describe, expect, it } from "vitest";
-import { cloneState, readState } from "../src/index.ts";
+import { readState } from "../src/index.ts";
 import { store } from "./support/states.ts";
 
 function expectRefusal<Value>(value: Value, query: (view: Value) => unknown): void {
   const read = (view: object): unknown => query((view as { value: Value }).value);
   expect(() => readState(store({ value }), read)).toThrow("is read-only");
 }
-
-describe("a query's date", () => {
-  const setters = Object.getOwnPropertyNames(Date.prototype).filter((name) => /^set/.test(name));
-
-  it.each(setters)("refuses %s(), even with the value that it has", (name) => {
-    const call = (date: Date, method: string, ...values: unknown[]): unknown =>
-      Reflect.apply(Reflect.get(date, method), date, values);
-    expectRefusal(new Date(0), (date) => call(date, name, call(date, name.replace("set", "get"))));
-  });
-
-  it("equals a plain date, and its copies are writable", () => {
-    readState(store({ at: new Date(5) }), (view) => {
-      const { at } = view as { at: Date };
-      expect(isDeepStrictEqual(at, new Date(5))).toBe(true);
-      expect(at).toStrictEqual(new Date(5));
-      const byConstructor = new (at.constructor as DateConstructor)(at);
-      for (const copy of [byConstructor, structuredClone(at), cloneState(at)])
-        expect(copy.setTime(6)).toBe(6);
-    });
-  });
-});
 
 describe.each([0, 1, 2, 100])("a query on %i items", (length) => {
   const call = (name: string) => (view: object) => Reflect.get(view, name).call(view);

@@ -5,7 +5,7 @@ import { TemporalText } from "@octopii/common";
 import type { List } from "../state/list.ts";
 import { refuseChange } from "../state/refuse-change.ts";
 import { StoredBytes } from "../state/stored-bytes.ts";
-import { StoredDate } from "../state/stored-date.ts";
+import { copyDate, StoredDate } from "../state/stored-date.ts";
 import { getKind, type Kind, kinds, Tree } from "../state/stored-value.ts";
 import type { DraftOwner } from "./draft.ts";
 import { KeptView } from "./kept-view.ts";
@@ -14,7 +14,6 @@ import { ListDraft } from "./list-draft.ts";
 import { checkLoans, Loan, openLoan } from "./loan.ts";
 import { openTemporal } from "./open-temporal.ts";
 import { createArrayView, createObjectView } from "./proxy-views.ts";
-import { QueriedDate } from "./queried-date.ts";
 import { createRowViews } from "./row-views.ts";
 import { TableDraft } from "./table-draft.ts";
 
@@ -51,7 +50,7 @@ class QueriedList extends ListDraft {
 
 class DateLoan extends Loan<Date> {
   protected create(): object {
-    return new QueriedDate(this.stored.getTime());
+    return copyDate(this.stored);
   }
 
   protected isIntact(date: Date): boolean {
