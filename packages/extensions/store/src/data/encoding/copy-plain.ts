@@ -36,7 +36,8 @@ function copy(value: unknown, depth: number, left: { bytes: number }): unknown {
     if (Object.getOwnPropertySymbols(record).length > 0) throw notPlain;
     // V8 reads properties fastest in this kind of loop.
     for (const key in record) {
-      if (key === "__proto__" || !Object.hasOwn(record, key)) throw notPlain;
+      if (!Object.hasOwn(record, key)) continue;
+      if (key === "__proto__") throw notPlain;
       left.bytes -= headBytes + 3 * key.length;
       const child = copy(record[key], depth + 1, left);
       if (typeof child === "object" || child === 0) record[key] = child;
