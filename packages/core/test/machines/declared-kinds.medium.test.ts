@@ -23,6 +23,8 @@ it.each<[string, object, object]>([
   ['"n.a" was declared as an array', { n: { a: [] } }, { n: { a: new Map() } }],
   ["as a number, but the definition has a string", { a: 0 }, { a: "" }],
   ["as a number, but the definition has a date", { a: 0 }, { a: new Date(0) }],
+  ["definition has a Temporal.Instant", { a: new Date(0) }, { a: new Temporal.Instant(0n) }],
+  ["as a Temporal.Instant", { a: new Temporal.Instant(0n) }, { a: new Temporal.Duration() }],
 ])("refuses a field of another kind: %s", async (message, before, after) => {
   const next = await reopen(new ScriptedReplica(before, atVersion(3)), after);
   expect(() => next.hooks.tryMigration(1_000)).toThrow(message);
@@ -43,6 +45,15 @@ it("remembers the kind of a field that a release has removed", async () => {
   });
   await second.write(() => 1);
   await expect((await reopen(second, { a: [], b: 0 })).read(() => 1)).rejects.toThrow("a Set");
+});
+
+it("serves a rollback from a release that gave a kind to an empty field", async () => {
+  const first = { a: undefined, b: null };
+  const canary = await reopen(new ScriptedReplica<object>(first, atVersion(3)), { a: 0, b: [] });
+  await canary.write(() => 1);
+  const rolledBack = await reopen(canary, first);
+  expect(rolledBack.hooks.hasNewFields).toBe(false);
+  expect(await rolledBack.read((state) => state)).toEqual(first);
 });
 
 it("records no kind before cluster version 3, and then adopts those of the leader", async () => {

@@ -7,8 +7,10 @@ import { StoreError } from "../definition/errors.ts";
 import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.ts";
 import type { Transaction } from "../execution/executor/transaction.ts";
 import { deriveSchema, removeUndeclared } from "./derive-schema.ts";
+import { hasOwnFallback } from "./has-own-fallback.ts";
+import { IndexFiller, UnfilledIndexError } from "./index-filler.ts";
 import { readManifests } from "./manifest.ts";
-import { type StepSettings, StepTables } from "./step-tables.ts";
+import { type Probe, type StepSettings, StepTables } from "./step-tables.ts";
 import type { StoreParts } from "./store-parts.ts";
 
 /**
@@ -72,8 +74,9 @@ export class MigrationRun {
   readonly #migration: Migration;
   readonly #interruptions: number;
   readonly #settings: StepSettings;
-  /** For the key of each field with a default, whether the migration itself introduces it. */
-  readonly #isIntroduced = new Map<string, boolean>();
+  readonly #indexes: IndexFiller;
+  /** The keys of the fields for which the migration has its own fallback, and sees no default. */
+  readonly #hidden = new Set<string>();
   #limitMs = 0;
   #deadline = 0;
 
@@ -87,14 +90,15 @@ export class MigrationRun {
     this.#parts = parts;
     this.#migration = migration;
     const { tables, version: lastVersion } = parts.definition;
-    this.#settings = { tables, isLast: version === lastVersion, completeIndexes: new Set() };
+    this.#settings = { tables, isLast: version === lastVersion };
+    this.#indexes = new IndexFiller(tables);
     this.#interruptions = beginAttempt(tx, attemptName, digest(`${version} ${migration}`));
   }
 
   /**
-   * Runs one step, and calls `save` with the cursor of the next, or with undefined at the end.
-   * @throws if the step fails, times out or makes no progress. It has then changed no row of the
-   *   application.
+   * Runs one step, and calls `save` with the cursor of the next, or with undefined at the end. If
+   * the step needs more preparation than fits in `tx`, it does not call `save`, and is due again.
+   * @throws if the step fails, times out or makes no progress. None of its own writes then remain.
    */
   step(tx: Transaction, cursor: unknown, limitMs: number, save: (next: unknown) => void): void {
     if (this.#interruptions >= maxInterruptions)
@@ -104,8 +108,19 @@ export class MigrationRun {
     // If the step throws, `tx` still commits this write, so an exception is not counted as a crash.
     endAttempt(tx, attemptName);
     this.#limitMs = limitMs;
-    this.#deadline = this.#parts.clock.now() + limitMs;
-    tx.attempt(() => save(this.#runChecked(tx, cursor)));
+    const { clock } = this.#parts;
+    const fillsUntil = clock.now() + limitMs / 4;
+    for (;;) {
+      this.#deadline = clock.now() + limitMs;
+      try {
+        tx.attempt(() => save(this.#runChecked(tx, cursor)));
+        return;
+      } catch (error) {
+        if (!(error instanceof UnfilledIndexError)) throw error;
+        const isLate = (): boolean => clock.now() >= fillsUntil;
+        if (!this.#indexes.fill(tx, error.lookup, this.#hidden, isLate)) return;
+      }
+    }
   }
 
   #runChecked(tx: Transaction, cursor: unknown): unknown {
@@ -138,8 +153,11 @@ export class MigrationRun {
         break;
       }
       const { message, blankField } = problem;
-      if (blankField === undefined || !this.#findValue(tx, blankField, next))
-        throw new Error(`Migration ${this.version} ${message}`);
+      if (blankField === undefined || !this.#findValue(tx, blankField, next)) {
+        const isCutShort = blankField !== undefined && this.#parts.clock.now() >= this.#deadline;
+        const note = ` The search for a value ended after ${this.#limitMs} ms, so a later row may have one. If so, add the new field only to the rows that have the old one.`;
+        throw new Error(`Migration ${this.version} ${message}${isCutShort ? note : ""}`);
+      }
       known.add(hashField(blankField));
     }
     const progress = getProgress(tx).get("");
@@ -164,7 +182,8 @@ export class MigrationRun {
         if (tx.bytes > maxReadAheadBytes) tx.rollBack(savepoint);
         cursor = step.next;
       }
-    } catch {
+    } catch (error) {
+      if (error instanceof UnfilledIndexError) throw error;
       // The caller reports the undefined field, which is the likelier cause of this error.
     } finally {
       tx.rollBack(savepoint);
@@ -173,20 +192,12 @@ export class MigrationRun {
     return false;
   }
 
-  /**
-   * Runs a step on rows that have their defaults, except those of fields that it introduces.
-   *
-   * The default of a field that a row lacks has one of two origins. A skipped release may have
-   * added it, and the step then relies on it. Or it came with this migration, which recognizes the
-   * rows to convert by its absence, as in `row.cents ?? 100 * row.dollars`. The schema does not
-   * say which, so the step first runs without that default, to see whether it supplies the field.
-   */
+  /** Runs a step on rows that have their defaults, except those that it has a fallback for. */
   #runWithDefaults(tx: Transaction, cursor: unknown): Step {
     const savepoint = tx.writes.length;
-    const decisions = new Map(this.#isIntroduced);
-    const run = (probed?: string) => {
-      const hidden = new Set(decisions.keys().filter((key) => decisions.get(key)));
-      const tables = new StepTables(tx, this.#settings, probed ? hidden.add(probed) : hidden);
+    const run = (probe?: Probe) => {
+      tx.rollBack(savepoint);
+      const tables = new StepTables(tx, this.#settings, this.#hidden, probe);
       try {
         // A step may modify its cursor.
         const copy = cursor === undefined ? undefined : decodeValue(encodeValue(cursor));
@@ -196,24 +207,24 @@ export class MigrationRun {
         return { tables, next: undefined, failure: { error } };
       }
     };
+    let result = run();
+    // Each step is probed, because a fallback shows only in a row that has something to convert.
     for (;;) {
-      const { tables, next, failure } = run();
-      const open = [...tables.lacking].filter(([key]) => !decisions.has(key));
-      if (open.length === 0) {
-        if (failure !== undefined) throw failure.error;
-        tables.finish();
-        return { tables, next };
-      }
-      for (const [key, table] of open) {
-        tx.rollBack(savepoint);
-        const probe = run(key).tables;
-        const isIntroduced = probe.introduces(key, table);
-        decisions.set(key, isIntroduced);
-        // A step that writes no row of the table shows nothing, so the next one runs twice again.
-        if (probe.listWrittenTables().has(table)) this.#isIntroduced.set(key, isIntroduced);
-      }
-      tx.rollBack(savepoint);
+      const seen = result.tables;
+      const open = [...seen.lacking.values()].filter(({ key }) => !this.#hidden.has(key));
+      if (open.length === 0) break;
+      const own = open.find((field) =>
+        hasOwnFallback(field, seen, (value) => run({ key: field.key, value }).tables),
+      );
+      if (own !== undefined) this.#hidden.add(own.key);
+      result = run();
+      if (own === undefined) break;
     }
+    const { tables, next, failure } = result;
+    this.#indexes.expectFilled(tx, tables.lookups.values());
+    if (failure !== undefined) throw failure.error;
+    tables.finish();
+    return { tables, next };
   }
 
   #run(tx: Transaction, previous: unknown): Step {

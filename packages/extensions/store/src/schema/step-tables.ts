@@ -7,7 +7,7 @@ import {
   objectOrEmpty,
   type Path,
 } from "@octopii/common";
-import { getPrefixRange, getTableName } from "../data/encoding/keys.ts";
+import { getTableName } from "../data/encoding/keys.ts";
 import { decodeValue, encodeValue } from "../data/encoding/values.ts";
 import type { StoredIndex } from "../data/machine/catalog.ts";
 import {
@@ -16,13 +16,10 @@ import {
   getBackfill,
   restartBackfill,
 } from "../data/tables/defaults.ts";
-import { formatRowKey, hasMissingValue, hasSameEntries } from "../data/tables/index-entries.ts";
 import { isList, listStripped } from "../data/tables/inspect-row.ts";
-import { mayHaveDefault } from "../data/tables/may-have-default.ts";
 import type { MigrationHooks, TableBinding } from "../data/tables/row-range.ts";
 import { writeRow } from "../data/tables/write-row.ts";
 import type { Tables } from "../definition/context.ts";
-import { StoreError } from "../definition/errors.ts";
 import type { Transaction } from "../execution/executor/transaction.ts";
 
 /** A value in a row, as `FieldCensus.add` takes it. The path leaves out the row's key. */
@@ -33,8 +30,27 @@ export interface StepSettings {
   readonly tables: Tables;
   /** The schemas describe only the newest version, so only its writes are validated. */
   readonly isLast: boolean;
-  /** The IDs of the indexes in which no default would move a row. */
-  readonly completeIndexes: Set<number>;
+}
+
+/** A field whose default a row lacks. */
+export interface LackingField {
+  /** See `getFieldKey`. */
+  readonly key: string;
+  readonly table: string;
+  readonly name: string;
+  readonly value: unknown;
+}
+
+/** A row, and the key of one of its fields. */
+interface Place {
+  readonly rowKey: string;
+  readonly key: string;
+}
+
+/** Makes a run an experiment, in which a field has `value` in place of its default. */
+export interface Probe {
+  readonly key: string;
+  readonly value: unknown;
 }
 
 /**
@@ -43,11 +59,14 @@ export interface StepSettings {
  * the rows that the step reads and writes, for the check of its result.
  */
 export class StepTables implements MigrationHooks {
-  /** The table of each field whose default a row has lacked, by the field's key. */
-  readonly lacking: Map<string, string> = new Map();
+  /** The fields that the step's rows have lacked, by their keys. */
+  readonly lacking: Map<string, LackingField> = new Map();
+  /** The indexes in which the step has looked, with their tables, by their IDs. */
+  readonly lookups: Map<number, [table: string, index: StoredIndex]> = new Map();
   readonly #tx: Transaction;
   readonly #settings: StepSettings;
   readonly #hidden: ReadonlySet<string>;
+  readonly #probe: Probe | undefined;
   /** The rows that the step has read or replaced, as they were before it. */
   readonly #before = new Map<string, Uint8Array | undefined>();
   /** The values of each row's last write, before a schema has hidden their undefined fields. */
@@ -60,17 +79,18 @@ export class StepTables implements MigrationHooks {
   readonly #outdated = new Set<string>();
 
   /** @param hidden - The keys of the fields whose defaults are left out. */
-  constructor(tx: Transaction, settings: StepSettings, hidden: ReadonlySet<string>) {
+  constructor(tx: Transaction, settings: StepSettings, hidden: ReadonlySet<string>, probe?: Probe) {
     this.#tx = tx;
     this.#settings = settings;
     this.#hidden = hidden;
+    this.#probe = probe;
   }
 
   get bindings(): [string, TableBinding][] {
     const { tables, isLast } = this.#settings;
     return Object.entries(tables).map(([name, table]) => [
       name,
-      { ...table, schema: isLast ? table.schema : undefined, migration: this },
+      { ...table, schema: isLast && !this.#probe ? table.schema : undefined, migration: this },
     ]);
   }
 
@@ -106,30 +126,14 @@ export class StepTables implements MigrationHooks {
     this.#unsaved.delete(rowKey);
   }
 
-  /** A migration runs before any backfill, so it cannot wait for one as a call does. */
-  checkLookup(table: string, index: StoredIndex): void {
-    const { tables, completeIndexes } = this.#settings;
-    const schema = tables[table]?.schema;
-    if (!schema || completeIndexes.has(index.id)) return;
-    const structures = this.#tx.getStructures(table);
-    const mayMove = index.fields.some((field) => mayHaveDefault(schema, field));
-    const rows = mayMove ? this.#tx.reader.range(...getPrefixRange(table), false, true) : [];
-    for (const [rowKey, stored] of rows) {
-      const row = structures.decode(stored);
-      if (!hasMissingValue(table, index, rowKey, row)) continue;
-      const filled = fillDefaults(schema, structures, stored).row;
-      if (hasSameEntries(table, index, rowKey, row, filled)) continue;
-      const message = `Index ${index.name} of table ${table} lacks the default of row ${formatRowKey(rowKey)}, because no release has written it yet. In this migration, read the table with page() instead.`;
-      this.#tx.waitError = new StoreError("OCTOPII_STORE_INDEX_NOT_READY", message);
-      throw this.#tx.waitError;
-    }
-    completeIndexes.add(index.id);
+  recordLookup(table: string, index: StoredIndex): void {
+    this.lookups.set(index.id, [table, index]);
   }
 
   /** Call it when the step has returned. */
   finish(): void {
     const { tables, isLast } = this.#settings;
-    for (const table of this.listWrittenTables()) {
+    for (const table of this.#listWrittenTables()) {
       // These rows may lack the defaults of the schema for which a backfill has run.
       const { schema, release } = tables[table] ?? {};
       if (!isLast || !schema || !getBackfill(this.#tx, { table, schema, release }))
@@ -151,14 +155,49 @@ export class StepTables implements MigrationHooks {
     }
   }
 
-  /** Returns the tables in which the step has written a row. */
-  listWrittenTables(): Set<string> {
+  #listWrittenTables(): Set<string> {
     const rows = this.#written.entries().filter(([, values]) => values.length > 0);
     return new Set(rows.map(([rowKey]) => getTableName(rowKey)));
   }
 
+  /** Returns the places at which another run has written something else. */
+  listDifferences(other: StepTables): Place[] {
+    const [own, others] = [this.#describeWrites(), other.#describeWrites()];
+    const texts = new Set(own.keys()).symmetricDifference(others);
+    return [...texts].map((text) => (own.get(text) ?? others.get(text)) as Place);
+  }
+
+  /** Returns the place of each written value, by a text that stands for both. */
+  #describeWrites(): Map<string, Place> {
+    const places = new Map<string, Place>();
+    for (const [rowKey, values] of this.#written) {
+      const table = getTableName(rowKey);
+      // A deletion has no values.
+      places.set(rowKey, { rowKey, key: table });
+      for (const [name, value, path] of values) {
+        // A probe swaps undefined and NaN, so they must look alike.
+        if (value === undefined || Number.isNaN(value)) continue;
+        const leaf = typeof value === "string" ? value.replaceAll("NaN", "undefined") : value;
+        const text = isList(leaf) || hasFields(leaf) ? "" : encodeValue(leaf).toBase64();
+        places.set(`${rowKey}\0${path}=${text}`, { rowKey, key: getFieldKey(table, name) });
+      }
+    }
+    return places;
+  }
+
+  /** Returns the values that the step has written to a field of some rows. */
+  listWritten({ table, name }: LackingField, rowKeys: readonly string[]): unknown[] {
+    return rowKeys
+      .flatMap((rowKey) => (getTableName(rowKey) === table && this.#written.get(rowKey)) || [])
+      .flatMap(([one, value]) => (one === name ? [value] : []));
+  }
+
+  hasWritten(rowKey: string): boolean {
+    return this.#written.has(rowKey);
+  }
+
   /** Whether the step has given rows of an older format a field that they did not have. */
-  introduces(key: string, table: string): boolean {
+  assigns({ key, table }: LackingField): boolean {
     const [before, after] = [this.#countBefore(), this.#countAfter()];
     const isDropped = (one: string): boolean => one.startsWith(getFieldKey(table, ""));
     const converts = this.#outdated.has(table) || before.listOnlyHere(after).some(isDropped);
@@ -210,8 +249,14 @@ export class StepTables implements MigrationHooks {
     );
     if (added.length > 0 && (!isValid || listStripped(row, output).length > 0))
       this.#outdated.add(table);
-    for (const { name } of added) this.lacking.set(getFieldKey(table, name), table);
-    return added.filter(({ name }) => !this.#hidden.has(getFieldKey(table, name)));
+    return added.flatMap((field) => {
+      const { name, value } = field;
+      const key = getFieldKey(table, name);
+      this.lacking.set(key, { key, table, name, value });
+      if (key !== this.#probe?.key) return this.#hidden.has(key) ? [] : [field];
+      const probed = this.#probe.value;
+      return probed === undefined ? [] : [{ ...field, value: probed }];
+    });
   }
 
   /**

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { type } from "arktype";
 import * as v from "valibot";
@@ -93,13 +94,66 @@ describe("a migration after a skipped release", () => {
     expect(await deploy(next, "others")).toEqual(ids);
   });
 
-  it("fails instead of missing a row in an index", async () => {
-    const deploy = await start(users, table<Row>().index("active", ["isActive"]));
-    const last = second.index("active", ["isActive"]);
-    const step: Convert = (_row, _key, db) => (db.users.by.active.find([true]) ? undefined : null);
-    await expect(deploy(define(last, 3, [step]))).rejects.toThrow("read the table with page()");
-    await deploy(define(last, 2));
-    expect(await deploy(define(last, 3, [step]))).toHaveLength(users.length);
+  const member = z.string().default("member");
+  const dark = z.object({ isDark: z.boolean() }).default({ isDark: true });
+  it.each<[string, z.ZodType, (value: Row, row: Row) => unknown]>([
+    ["compares", member, (role) => (role === "member" ? "user" : "guest")],
+    ["mostly keeps", member, (x, row) => (x === "member" && row.dollars > 4 ? "vip" : "member")],
+    ["negates", z.boolean().default(true), (x, row) => x === true && row.dollars < 4],
+    ["coerces", z.boolean().default(true), (x) => Boolean(x)],
+    ["spreads", dark, (x) => ({ isDark: false, ...x })],
+  ])("computes a field from its default if it %s that", async (_, field, compute) => {
+    // These differ between any two runs of a step.
+    const random = { id: z.string().default(() => randomUUID()), token: z.string() };
+    const last = table(z.object({ name: z.string(), cents: z.number(), field, ...random }));
+    const step: Convert = (row, ...rest) =>
+      toCents({ ...row, token: randomUUID(), field: compute(row.field, row) }, ...rest);
+    const rows = await (await start(users))(define(last, 3, [step]));
+    const expected = users.map((row) => compute(field.parse(undefined), row));
+    expect(rows.map((row) => row.field)).toEqual(expected);
+  });
+
+  // The first page has nothing to convert.
+  const sparse = createRows((key) => (key < 2 ? {} : { old: `${key}` }));
+  const renamed = z.object({ text: z.string().default("-"), format: z.number().default(2) });
+  it.each<[string, Convert]>([
+    ["??", (row) => ({ text: row.text ?? row.old })],
+    ["||", (row) => ({ text: row.text || row.old })],
+    ["typeof", (row) => ({ text: typeof row.text === "string" ? row.text : row.old })],
+    ["a skip", (row) => (row.text ? undefined : { text: row.old })],
+    ["a mark", (row) => (row.format === 2 ? undefined : { text: row.old, format: 2 })],
+    ["both", (row) => (row.format ? undefined : { text: row.text ?? row.old, format: 2 })],
+  ])("keeps the old values if it recognizes their rows by %s", async (_, step) => {
+    const rows = await (await start(sparse))(define(table(renamed), 3, [step]));
+    expect(rows.map(({ text }) => text)).toEqual(["-", "-", "2", "3", "4"]);
+  });
+
+  it("tells a Temporal default from the value that it converts", async () => {
+    const day = z.instanceof(Temporal.PlainDate).default(() => new Temporal.PlainDate(2000, 1, 1));
+    const step: Convert = (row) => ({ from: row.from ?? Temporal.PlainDate.from(row.text) });
+    const deploy = await start([{ text: "2020-02-02" }]);
+    const [row] = await deploy(define(table(z.object({ from: day, to: day })), 3, [step]));
+    expect(`${row.from} ${row.to}`).toBe("2020-02-02 2000-01-01");
+  });
+
+  it("sees ArkType's computed and nested defaults in rows that it rejects", async () => {
+    const tags = ["string[]", "=", () => ["a"]] as const;
+    const home = type({ floor: "bigint = 1n" }).or("null");
+    const last = table(type({ cents: "number", tags: tags as never, home }));
+    const step: Convert = (row) => ({ ...row, cents: row.tags.length + Number(row.home.floor) });
+    const rows = await (await start([{ home: {} }]))(define(last, 3, [step]));
+    expect(rows).toEqual([{ cents: 2, tags: ["a"], home: { floor: 1n } }]);
+  });
+
+  // The defaults of the larger table take several transactions.
+  it.each([5, 400])("finds %i rows under a default in an index", async (length) => {
+    const rows = Array.from({ length }, () => ({ name: "a".repeat(1_000), dollars: 1 }));
+    const deploy = await start(rows, table<Row>().index("active", ["isActive"]));
+    const step: Convert = (_row, key, db) => {
+      if (key === 0) db.others.set(0, db.users.by.active.count({ prefix: [true] }));
+    };
+    const next = define(second.index("active", ["isActive"]), 3, [step]);
+    expect(await deploy(next, "others")).toEqual([length]);
   });
 });
 

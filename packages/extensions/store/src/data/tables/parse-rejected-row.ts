@@ -11,8 +11,8 @@ import { getDefinition, unfold } from "./describe-structure.ts";
  */
 export function parseRejectedRow(schema: StandardSchema, row: unknown): unknown {
   const { vendor } = objectOrEmpty(schema["~standard"]);
-  const { _zod, _def, json } = objectOrEmpty(schema);
-  if (vendor === "arktype") return addArkTypeDefaults(json, row);
+  const { _zod, _def } = objectOrEmpty(schema);
+  if (vendor === "arktype") return addArkTypeDefaults(schema, row);
   if (vendor === "zod" && _zod === undefined && _def !== undefined)
     return addZod3Defaults(schema, row);
   // Zod 4's parser and Valibot's result have the output so far, beside the issues.
@@ -37,18 +37,27 @@ function addZod3Defaults(schema: unknown, value: unknown): unknown {
   return Object.fromEntries(fields.map(([key, one]) => [key, addZod3Defaults(one, value[key])]));
 }
 
-/** ArkType shows only primitive defaults. Its text for a function or a bigint is ambiguous. */
-function addArkTypeDefaults(json: unknown, value: unknown): unknown {
+/** An ArkType type is a node of its own syntax tree, whose children are in `inner`. */
+function addArkTypeDefaults(node: unknown, value: unknown): unknown {
   if (!hasFields(value)) return value;
-  const { morphs, sequence, required = [], optional = [] } = objectOrEmpty(json);
+  const getInner = (part: unknown) => objectOrEmpty(objectOrEmpty(part).inner);
+  const { morphs, branches, structure } = getInner(node);
   if (Array.isArray(morphs)) return addArkTypeDefaults(morphs[0], value);
-  if (Array.isArray(value)) return value.map((item) => addArkTypeDefaults(sequence, item));
+  if (Array.isArray(branches)) {
+    // A rejected value fits no branch, so its own is known only if there is no choice.
+    const objects = branches.filter((one) => getInner(one).structure ?? getInner(one).morphs);
+    return objects.length === 1 ? addArkTypeDefaults(objects[0], value) : value;
+  }
+  const { sequence, required = [], optional = [] } = getInner(structure);
+  if (Array.isArray(value))
+    return value.map((item) => addArkTypeDefaults(getInner(sequence).variadic, item));
   const fields = [required, optional].flat().map((part) => {
-    const { key, value: type, default: fallback } = objectOrEmpty(part);
+    const { key, value: type, default: fallback } = getInner(part);
     const field = value[key as string];
-    if (field !== undefined) return [key, addArkTypeDefaults(type, field)];
-    const isExact = !/^(\$|-?\d+n$|undefined$)/.test(String(fallback));
-    return [key, isExact && objectOrEmpty(type).morphs === undefined ? fallback : undefined];
+    if (field !== undefined || fallback === undefined)
+      return [key, addArkTypeDefaults(type, field)];
+    const input = typeof fallback === "function" ? fallback() : fallback;
+    return [key, objectOrEmpty((type as StandardSchema)["~standard"].validate(input)).value];
   });
   return Object.fromEntries(fields);
 }
