@@ -45,5 +45,6 @@ function createMarker(value: unknown): unknown {
   if (typeof value === "number") return Math.abs(value) + 7;
   if (typeof value === "bigint") return value * value + 7n;
   if (Array.isArray(value)) return ["marker"];
+  // oxlint-disable-next-line no-restricted-globals -- a constant, which reads no clock
   return typeof value === "string" ? `${value}marker` : new Date(7);
 }

@@ -9,7 +9,13 @@ import type { Tables } from "../definition/context.ts";
 import type { Transaction } from "../execution/executor/transaction.ts";
 import { maxStepReadBytes, maxStepRows, readStepRows } from "./backfill-rows.ts";
 
-type Lookup = readonly [table: string, index: StoredIndex];
+/** How a step has used an index. */
+export interface Lookup {
+  readonly table: string;
+  readonly index: StoredIndex;
+  /** The fields for which it has looked up `missing`. */
+  readonly soughtAsMissing: Set<string>;
+}
 
 /** A step has looked in an index that may list rows without their defaults. */
 export class UnfilledIndexError extends Error {
@@ -41,12 +47,13 @@ export class IndexFiller {
 
   /** @throws {UnfilledIndexError} if a lookup may have missed a row. */
   expectFilled(tx: Transaction, lookups: Iterable<Lookup>): void {
-    for (const [table, index] of lookups) {
+    for (const lookup of lookups) {
+      const { table, index } = lookup;
       const schema = this.#tables[table]?.schema;
       if (this.#positions.get(index.id) === null || this.#completedIn.get(index.id) === tx)
         continue;
       if (schema && index.fields.some((field) => mayHaveDefault(schema, field)))
-        throw new UnfilledIndexError([table, index]);
+        throw new UnfilledIndexError(lookup);
     }
   }
 
@@ -55,8 +62,8 @@ export class IndexFiller {
    * @param hidden - The keys of the fields that the migration fills itself.
    */
   fill(tx: Transaction, lookup: Lookup, hidden: Set<string>, isLate: () => boolean): boolean {
-    const [table, { id }] = lookup;
-    const [start, end] = getPrefixRange(table);
+    const { id } = lookup.index;
+    const [start, end] = getPrefixRange(lookup.table);
     let from = this.#positions.get(id) ?? start;
     let hasWritten = false;
     for (;;) {
@@ -79,7 +86,7 @@ export class IndexFiller {
   /** Leaves out the defaults of other fields, which may belong to a later version. */
   #fillRow(
     tx: Transaction,
-    [table, index]: Lookup,
+    { table, index, soughtAsMissing }: Lookup,
     hidden: Set<string>,
     rowKey: string,
     stored: Uint8Array,
@@ -90,10 +97,14 @@ export class IndexFiller {
     if (!schema || !hasMissingValue(table, index, rowKey, before) || !isPresent(tx, rowKey))
       return false;
     const { row, added } = fillDefaults(schema, structures, stored);
-    for (const { path, parent, name } of added) {
+    for (const { path, parent, name, value } of added) {
       const prefix = `${path.join(".")}.`;
-      const isIndexed = index.fields.some((one) => `${one.replace("[]", "")}.`.startsWith(prefix));
-      if (!isIndexed || hidden.has(getFieldKey(table, name))) delete parent[name];
+      const fields = index.fields.filter((one) => `${one.replace("[]", "")}.`.startsWith(prefix));
+      if (fields.length === 0 || hidden.has(getFieldKey(table, name))) delete parent[name];
+      else if (value !== null && fields.some((one) => soughtAsMissing.has(one)))
+        throw new Error(
+          `It looks up \`missing\` for ${name} in index ${index.name} of table ${table}, and may mean the rows that only lack their default. Add that default in a release of its own: a later one if the migration must find those rows, and otherwise an earlier one.`,
+        );
     }
     if (hasSameEntries(table, index, rowKey, before, row)) return false;
     tx.attempt(() => writeRow(tx, table, rowKey, structures.encode(tx, rowKey, row)));

@@ -20,7 +20,9 @@ import { isList, listStripped } from "../data/tables/inspect-row.ts";
 import type { MigrationHooks, TableBinding } from "../data/tables/row-range.ts";
 import { writeRow } from "../data/tables/write-row.ts";
 import type { Tables } from "../definition/context.ts";
+import { missing } from "../definition/table.ts";
 import type { Transaction } from "../execution/executor/transaction.ts";
+import type { Lookup } from "./index-filler.ts";
 
 /** A value in a row, as `FieldCensus.add` takes it. The path leaves out the row's key. */
 type Value = readonly [name: string | null, value: unknown, path: Path];
@@ -61,8 +63,8 @@ export interface Probe {
 export class StepTables implements MigrationHooks {
   /** The fields that the step's rows have lacked, by their keys. */
   readonly lacking: Map<string, LackingField> = new Map();
-  /** The indexes in which the step has looked, with their tables, by their IDs. */
-  readonly lookups: Map<number, [table: string, index: StoredIndex]> = new Map();
+  /** The indexes in which the step has looked, by their IDs. */
+  readonly lookups: Map<number, Lookup> = new Map();
   readonly #tx: Transaction;
   readonly #settings: StepSettings;
   readonly #hidden: ReadonlySet<string>;
@@ -126,8 +128,12 @@ export class StepTables implements MigrationHooks {
     this.#unsaved.delete(rowKey);
   }
 
-  recordLookup(table: string, index: StoredIndex): void {
-    this.lookups.set(index.id, [table, index]);
+  recordLookup(table: string, index: StoredIndex, prefix: readonly unknown[]): void {
+    const { soughtAsMissing } = this.lookups.getOrInsertComputed(index.id, () => {
+      return { table, index, soughtAsMissing: new Set() };
+    });
+    for (const [at, field] of index.fields.entries())
+      if (prefix[at] === missing) soughtAsMissing.add(field);
   }
 
   /** Call it when the step has returned. */

@@ -289,6 +289,20 @@ describe("checkSchema", () => {
     expect((await check(define())).tables[1]?.before.rows).toBe(700);
   });
 
+  it("runs a migration whose lookup needs several transactions of defaults", async () => {
+    const { check } = await start(
+      withTables({ users: table(user).index("plan", ["plan" as never]) }),
+    );
+    const users = table(user.extend({ plan: z.string().default("free") })).index("plan", ["plan"]);
+    const step = ({ db }: CommandContext): never => {
+      const { plan } = (db.users?.by ?? {}) as { plan: { count(options: object): number } };
+      throw new Error(`${plan.count({ prefix: ["free"] })} free users`);
+    };
+    const next = withMigration(step, { tables: { ...tables, users } });
+    const { findings } = await check(next, { maxEntryBytes: 65_536 });
+    expect(findings).toEqual([finding("migration", "700 free users")]);
+  });
+
   it.each([
     ["is missing", define({ version: 3, migrations: { 3: () => undefined } }), "migrations[2]"],
     ["throws", withMigration(() => JSON.parse("{")), "JSON"],

@@ -145,6 +145,14 @@ describe("a migration after a skipped release", () => {
     expect(rows).toEqual([{ cents: 2, tags: ["a"], home: { floor: 1n } }]);
   });
 
+  it("fails if it looks in an index for the rows that lack a default", async () => {
+    const deploy = await start(users, table<Row>().index("active", ["isActive"]));
+    const step: Convert = (_row, _key, db) => void db.users.by.active.find([missing]);
+    const next = define(second.index("active", ["isActive"]), 3, [step]);
+    await expect(deploy(next)).rejects.toThrow("looks up `missing` for isActive");
+    expect(await deploy(define(table(), 1))).toEqual(users);
+  });
+
   // The defaults of the larger table take several transactions.
   it.each([5, 400])("finds %i rows under a default in an index", async (length) => {
     const rows = Array.from({ length }, () => ({ name: "a".repeat(1_000), dollars: 1 }));

@@ -56,7 +56,7 @@ describe("set without ttlMs", () => {
     const migration: MigrationHooks = {
       read: () => undefined,
       write: (_rowKey, value, write) => write(value),
-      checkLookup: () => undefined,
+      recordLookup: () => undefined,
     };
     const { rows } = open(500, 0, { ...table({ ttlMs: 900 }), migration });
     rows.set("a", 1);
