@@ -1,7 +1,7 @@
 /*
  * A Spin model of who may vote: Raft with more data directories than node IDs, and with
- * configurations that take effect when they are applied. test/voters.long.test.ts lists the runs,
- * and docs/internals/raft.md says what the model leaves out. Read `steps`, at the end, first.
+ * configurations that take effect when they are applied. test/voters.long.test.ts lists the runs.
+ * Read `steps`, at the end, first.
  *
  * Nothing forces a step, which covers crashes, partitions and lost messages. A wiped disk is a
  * directory that takes no further step, while another one has its node ID. If both continue, they
@@ -10,6 +10,27 @@
  * Two assertions are checked:
  *   oneLeaderPerTerm  No term has two leaders.
  *   noWriteIsLost     A later leader has every committed entry, and none commits a different one.
+ *
+ * The searches have these bounds:
+ *   Initial state                                             Node IDs  Directories  Terms  Entries
+ *   All storage IDs are recorded                              3         4            2      4
+ *   The same, with a third term but no whole move             3         4            3      2
+ *   The same, with two directories for each voter             2         4            3      4
+ *   A bootstrap, with one or two coordinators                 3         4            2      4
+ *   A restored cluster                                        3         4            2      4
+ *   A former member is added again                            3         4            2      4
+ *   Not searched: three terms together with a whole move      3         4            3      4
+ *
+ * A whole move clears a member's vote, and then gives it to another directory. Neither search with
+ * three terms covers one: the first has too few entries, and the two voters of the second have no
+ * quorum once a vote is cleared.
+ *
+ * The model is written by hand, so it checks the rules and not the code. Four entries allow one
+ * move of a vote. It leaves out liveness, snapshots, removals, joint configurations, pre-votes,
+ * heartbeats, leadership transfers, reads, leases, the barrier entry of a repair, the bootstrap's
+ * handshakes, and cloned or reverted volumes. Writes to disk are atomic, requests carry their
+ * sender's current state, and an acknowledgement arrives at once or never. Empty directories start
+ * as recovering, which a `RaftNode` does only with `recoverIfEmpty`.
  *
  * A run sets its parameters with -D. To print a counterexample:
  *   spin -DWEAKENED=MoveInOneChange -o2 -run -E voters.pml && ./pan -S

@@ -7,8 +7,8 @@ import { expect, it } from "vitest";
 import { createNode, keyValueStore } from "../../../packages/core/src/index.ts";
 import { loadExample } from "./load-example.ts";
 
-it("merges the nodes' folders `files` with the changelog's loop", async () => {
-  const { directory, file } = loadExample("CHANGELOG.md", "importFolder");
+it("merges the nodes' folders `files` with the upgrade guide's loop", async () => {
+  const { directory, file } = loadExample("docs/operate/older-upgrades.md", "importFolder");
   const { importFolder } = await import(pathToFileURL(join(directory, file)).href);
   const folders = new Map<number, string>();
   const cluster = await createRealCluster();

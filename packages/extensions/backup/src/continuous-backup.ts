@@ -10,6 +10,15 @@ import { streamHistory } from "./stream-history.ts";
 /**
  * Implements the option `backup` of a node. Pass it to `createNode` of `@octopii/core`, beside the
  * state machine. A store and `octopii node` include it.
+ *
+ * A file is uploaded in parts of 2 MiB, ten at a time, and continues at its missing parts after a
+ * restart or a change of leader. An interrupted snapshot starts again. The leader runs up to 32
+ * transfers and deletions at once, and fewer while they fail, down to one in five seconds. It makes
+ * one call at a time to a directory, so a hung share occupies only one of Node.js's threads for
+ * file access. A directory keeps the whole log in one folder, so use S3 to retain many months.
+ *
+ * If expired snapshots are copied back into a live destination, the leader raises `backupLate`, and
+ * prunes nothing until they are deleted.
  */
 export const continuousBackup: BackupExtension = {
   configure(options, directory, fileSystem) {

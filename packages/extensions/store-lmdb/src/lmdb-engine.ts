@@ -11,6 +11,9 @@ type Logger = Parameters<Persistence["open"]>[1];
  * Creates an engine that keeps its rows in LMDB, in the folder `state` of the node's data
  * directory. Each node needs its own. The node rebuilds a damaged database. Any other storage error
  * has the code `OCTOPII_INTERNAL`, and fails the start or stops the node.
+ *
+ * Some damage crashes the process up to five times before the rebuild. The file shrinks only when
+ * the node loads a snapshot. Load only one copy of the package `lmdb` in a process.
  */
 export function lmdbEngine(): Engine & AsyncDisposable {
   return new LmdbEngine();

@@ -94,7 +94,7 @@ async function checkEntries(log: LogContents, from: number, check: OldDataCheck)
 }
 
 /**
- * Until commit f45181ee, `startRaftServer()` had no `node.json`. It used a log that its caller had
+ * In its first layout, `startRaftServer()` had no `node.json`. It used a log that its caller had
  * opened, and kept its snapshots in the log's folder. Without this check, that folder would become
  * a new, empty node, and its parent would be quarantined for the missing file.
  * @throws {RaftServerError} `DATA_DIRECTORY_MISMATCH` for either of the two.

@@ -20,7 +20,12 @@ import { exportFormat } from "./export-header.ts";
 import { showValue } from "./json.ts";
 import { type StateLine, splitState } from "./split-state.ts";
 
-/** Exports through a backup, so the node checks that permission, and the state is of one index. */
+/**
+ * Exports through a backup, so the node checks that permission, and the state is of one index.
+ *
+ * The first line has the machine's name, its state version and the log index. An item of an array
+ * or a set has its position as its key. A file without the end mark is truncated.
+ */
 export async function exportTypedCluster(request: ExportRequest, call: ClusterCall): Promise<void> {
   const { isTyped } = await fetchLeaderStatus(call);
   if (!isTyped) throw cannotExportError();

@@ -114,6 +114,12 @@ const jobRules = { schedule: aString, timeZone: aString, missed: oneOf("latest",
 /**
  * Returns a definition that also runs commands or enqueues jobs on a schedule. Each scheduled time
  * commits once per cluster. Adds the table `cronJobs`, and commands `cronTick` and `cronEnqueue`.
+ *
+ * - In a schedule that lists its hours, a time that daylight saving skips runs when the gap ends,
+ *   and one that occurs twice runs once. Other schedules keep their interval.
+ * - A changed schedule applies when the new code leads, and never repeats a time. A removed one
+ *   runs until no member declares it.
+ * - After a reset of the store's time, the times that ran early are not repeated.
  * @throws {StoreError} `INVALID_DEFINITION` if a name, expression or time zone is invalid.
  */
 export function withCron<D extends StoreDefinition>(

@@ -50,6 +50,9 @@ const hostNames = rule(
 /**
  * Serves a handler on its own port. The server rejects a request whose `Host` header is not
  * allowed, which prevents DNS rebinding, and closes a connection that pipelines requests.
+ *
+ * It allows 256 connections, 16 KiB of headers, 10 seconds for a request to arrive and 60 idle
+ * seconds. At the limit, a new connection closes an old one.
  * @param address - `PORT` binds to 127.0.0.1. Use `HOST:PORT`, such as `0.0.0.0:7700`, for another
  *   interface. Port 0 selects a free port.
  * @throws {HttpError} `LISTEN_FAILED`.

@@ -12,7 +12,12 @@ import { resolveUrl } from "./io/resolve-url.ts";
 import type { LiveState } from "./live-state.ts";
 import { Subscriptions } from "./subscriptions.ts";
 
-/** Options of {@link createLiveClient}. */
+/**
+ * Options of {@link createLiveClient}.
+ *
+ * A `Buffer` arrives as a `Uint8Array`, and Temporal values need a global `Temporal` in the
+ * browser. The router's `transformer` and `errorFormatter` are not used.
+ */
 export interface LiveClientOptions {
   /** The address of the route of `createLiveHandler`, such as `/api/live`. */
   readonly url: string;
@@ -29,6 +34,11 @@ export interface LiveProcedure<Input, Result> {
   /**
    * Returns options for `useQuery` of TanStack Query. During an outage, `data` stays and
    * `failureReason` is set. When the subscription ends, `data` is cleared and `error` is set.
+   *
+   * `useSuspenseQuery` throws a final error, or a temporary one after 30 seconds without a first
+   * result. The first frames of a component that mounts in a React transition may be of another
+   * revision than the client's other queries. Those wait for a query that is retried, until it
+   * alone has timed out or failed four times.
    */
   queryOptions(input: Input): LiveQueryOptions<Result>;
   /**

@@ -69,7 +69,19 @@ type NameAndJob<I> = {
   ];
 }[keyof I];
 
-/** The first argument of a command handler. It is valid only until the handler returns. */
+/**
+ * The first argument of a command handler. It is valid only until the handler returns.
+ *
+ * - A handler fails if it creates a promise, so log with `console`, or with a pino or winston
+ *   destination that creates none. Nothing waits for a promise that already existed. Bun detects
+ *   only a promise that the handler returns.
+ * - An input may be an instance of a class without methods, which loses its `#private` fields. Its
+ *   schema must be synchronous, which Yup's never is.
+ * - The store undoes prototype pollution only if the name appears literally in the input, and not
+ *   in jobs.
+ * - Nodes differ in `now` by about the delay of a message, so a row that has just expired on one
+ *   can still appear on the next.
+ */
 export interface CommandContext<T = Tables, Commands = Inputs, Jobs = Inputs>
   extends QueryContext<T> {
   readonly db: Database<T>;

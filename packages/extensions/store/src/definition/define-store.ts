@@ -175,7 +175,19 @@ export interface ModuleOptions<M, T, C, Q, CN extends string, CS, QS, JN extends
   readonly onElected?: (context: NoInfer<ContextOf<M, T, CN, CS, JN, JS>>) => void;
 }
 
-/** The argument of {@link defineStore}. */
+/**
+ * The argument of {@link defineStore}.
+ *
+ * Work that ends or blocks its process is repeated only within these bounds:
+ *
+ * - A command or a query: two nodes. It then fails with `UNAVAILABLE`.
+ * - A job or a timer: `maxAttempts`, and at least three for a job and ten for a timer. It then
+ *   becomes a dead letter.
+ * - `onDeadLetter` and `onElected`: ten leaders. A timer then runs the first, and the second is
+ *   skipped.
+ * - A migration step: ten leaders. Calls then fail with `MIGRATION_FAILED`, until the function
+ *   changes.
+ */
 export interface StoreOptions<M, T, C, Q, CN extends string, CS, QS, JN extends string, JS, J>
   extends ModuleOptions<M, T, C, Q, CN, CS, QS, JN, JS, J> {
   /** Identifies the store, in 1 to 48 letters, digits and `_.-`. It cannot be changed later. */

@@ -84,6 +84,9 @@ export interface TableBuilder<Value, K extends Key = string, Indexes = unknown>
   extends TableDefinition<Value, K, Indexes> {
   /**
    * Adds an index, which handlers use as `db.TABLE.by.NAME`.
+   *
+   * A `Temporal.PlainDate` is compared without its calendar. An index on an array can add 128 KiB
+   * to the write of one row, which `maxEntryBytes` must allow for.
    * @param fields - One to eight fields of the value, such as `["tenant", "address.city"]`. Their
    *   values and the row's key must fit in about 1,850 bytes. One field may end in `[]`, such as
    *   `"tags[]"`: the row is then listed once for each distinct item of that array, of up to 256.
@@ -132,6 +135,19 @@ export function table<Value, K extends Key = string>(
  * Declares a table whose writes a Standard Schema validates. It stores the schema's output, so the
  * schema must accept its own output. For another key type, write `table<Row, Key>(schema)`.
  * Rows that were written before a field got a default get it too.
+ *
+ * A backfill writes those defaults in short steps, and only to the rows that change. It runs when
+ * the schema changes. It also runs at each new `release` if the schema has a function, such as a
+ * transform or a refinement, or is of another library than Zod, Valibot and ArkType.
+ *
+ * - During a backfill, a lookup waits if over 256 rows lack an indexed field that the schema might
+ *   fill, with a default or with a transform of the row.
+ * - A row that the schema rejects counts in the log's `invalidRows`. It still gets the defaults of
+ *   its fields, but nothing from a transform of the row. With other libraries than those three
+ *   it usually gets none.
+ * - A row counts in `skippedRows` if its default would make it a duplicate or too large, or if it
+ *   lacks an indexed value because it is rejected. A lookup that would miss it fails with
+ *   `INDEX_NOT_READY`.
  */
 export function table<Value, K extends Key = string>(
   schema: StandardSchema<unknown, Value>,

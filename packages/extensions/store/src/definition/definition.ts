@@ -29,6 +29,10 @@ export type Handler<Context> =
  * done. To stop endless migrations, a step fails if it returns a boolean or an earlier cursor, or
  * if 16 steps in a row access the same rows. The store may run steps ahead and roll them back to
  * detect this before anything commits.
+ *
+ * A replaced row keeps its expiry, and a new row gets the table's TTL. A step that seems to read a
+ * misspelled field is refused. The field may be optional, so the leader first runs the later steps,
+ * without committing them, until one row has a value or time is up.
  */
 export type Migration<T = Tables, Context = CommandContext<T>> = (
   context: Context,

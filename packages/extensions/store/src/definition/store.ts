@@ -30,7 +30,12 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Options of a command. */
+/**
+ * Options of a command.
+ *
+ * A command's outcome is `unknown` if its deadline passes, or if a retry arrives after the stored
+ * result has expired, which takes two minutes.
+ */
 export interface CommandOptions extends CallOptions {
   /**
    * For 24 hours, a call with the same key returns the first call's result or rejection, and does

@@ -25,6 +25,10 @@ const kinds = { call: SpanKind.CLIENT, command: SpanKind.SERVER, job: SpanKind.C
 /**
  * The `tracing` option of a node or a client. It records spans with the global tracer provider.
  * Calls and jobs carry the W3C `traceparent` and `tracestate`, but no baggage.
+ *
+ * In a command, add to `trace.getActiveSpan()` instead of ending a span, because an exporter may
+ * create a promise, which fails the handler. Timers and live queries are not traced. Spans have
+ * error messages, but no inputs or results.
  */
 export const openTelemetry: Tracing = {
   trace({ name, kind, parent, attributes, signal }, run) {

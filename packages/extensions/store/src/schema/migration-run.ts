@@ -38,8 +38,8 @@ interface Progress {
   /** The number of consecutive steps that had this same `rows` hash. */
   readonly repeats: number;
   /**
-   * Hashes of the new fields that have a value in some row. Absent if they are too many, or if
-   * 84603be8 has run a step. Any field may then have one.
+   * Hashes of the new fields that have a value in some row. Absent if they are too many, or if a
+   * node from before cluster version 3 has run a step. Any field may then have one.
    */
   readonly addedFields?: readonly string[] | undefined;
 }

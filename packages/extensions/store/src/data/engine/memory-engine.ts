@@ -140,7 +140,11 @@ class Rows {
   }
 }
 
-/** Creates an engine that keeps its rows in memory. Each node needs its own. */
+/**
+ * Creates an engine that keeps its rows in memory. Each node needs its own.
+ *
+ * With values of 64 KiB or more, `node --initial-old-space-size=128` reduces garbage collection.
+ */
 export function memoryEngine(): Engine & AsyncDisposable {
   const rows = new Rows();
   return {

@@ -21,14 +21,14 @@ export interface StoredBackfill {
   /**
    * Identifies the code that the pass is for, starting with the hash of its schema. A leader with
    * other code may write rows without those defaults, so it replaces the record before its first
-   * command. So does a leader of 7c2178c4, which expects the names of fields here.
+   * command. Catalog format 1 had the names of fields here.
    */
   readonly fields: readonly string[];
   /** Set if the pass writes only the defaults that reads cannot add: indexed and volatile ones. */
   readonly isPartial?: true;
   /**
    * Set while no row has an expiry header, so that a write need not look for one. It is in this
-   * record because a leader of 7c2178c4 would not clear it, but deletes the record.
+   * record because a leader that wrote format 1 did not clear it, but deleted the record.
    */
   isBare?: true;
   /** Set if a partial pass for the same code has left no index without a default. */
@@ -65,7 +65,7 @@ export type DefaultTtl = Pick<StoredTable, "ttlMs" | "ttlSince">;
  * and followers, snapshots and engines need no code for them.
  */
 export interface Catalog {
-  /** Absent in format 1, which 7c2178c4 wrote. See {@link catalogFormat}. */
+  /** Absent in format 1. See {@link catalogFormat}. */
   format?: number;
   /** Lacks the tables that have never had an index, a schema or a TTL. */
   readonly tables: Map<string, StoredTable>;
@@ -80,7 +80,7 @@ export interface Catalog {
    */
   readonly ttlChanges: { table: string; at: number; previous: DefaultTtl }[];
   /**
-   * The tables whose rows get a default TTL when the table gains one. With 7c2178c4, rows that were
+   * The tables whose rows get a default TTL when the table gains one. In format 1, rows that were
    * older than their table's TTL never expired, and an upgrade must not delete them. A table is
    * therefore listed only once a cluster of version 2 has seen it empty, or declared without a TTL
    * by every member.
@@ -89,9 +89,8 @@ export interface Catalog {
 }
 
 /**
- * Format 2 adds `ttlHeirs`, `needsTtl` and the backfills of whole schemas. 7c2178c4 can still lead
- * with it in a rolling upgrade, because it deletes such a backfill, and the other two fields wait
- * for version 2 of the cluster.
+ * Format 2 adds `ttlHeirs`, `needsTtl` and the backfills of whole schemas. The two fields are
+ * set only from cluster version 2, and code that knows only format 1 deletes such a backfill.
  */
 export const catalogFormat = 2;
 

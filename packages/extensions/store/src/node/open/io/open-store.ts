@@ -28,6 +28,9 @@ const started = new Set<SharedStore>();
  *   handles the signal, only workers, watches and live queries end.
  *
  * If the node cannot start, calls reject with the error of `startNode`.
+ *
+ * Once a production server has used a directory, a process in development runs its node only if its
+ * user owns the files.
  */
 export function openStore<D extends StoreDefinition>(
   definition: D,
