@@ -60,9 +60,9 @@ export default defineConfig({
   themeConfig: {
     nav: [
       { text: "Tutorial", link: "/tutorial/first-state-machine" },
-      { text: "Framework", link: "/#write-an-application" },
-      { text: "Extensions", link: "/#optional-extensions" },
-      { text: "Guides", link: "/#guides" },
+      { text: "Concepts", link: "/concepts" },
+      { text: "Build", link: "/build/state-machine" },
+      { text: "Operate", link: "/operate/run" },
       { text: "Errors", link: "/reference/errors" },
       { text: "API", link: "/api/" },
     ],

@@ -22,7 +22,7 @@ function linkTo(...pages: string[]): DefaultTheme.SidebarItem[] {
 const linkToTutorials = (...names: string[]) => linkTo(...names.map((name) => `tutorial/${name}`));
 
 export const sidebar: DefaultTheme.SidebarItem[] = [
-  { text: "Start", items: linkTo("index", "install") },
+  { text: "Start", items: linkTo("index", "install", "concepts") },
   { text: "Tutorials", items: linkToTutorials("first-state-machine", "deploy") },
   {
     text: "Build",
@@ -41,7 +41,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     items: linkTo(...listFolder("store", "tutorial", "data", "jobs", "live-queries")),
   },
   {
-    text: "Concepts",
+    text: "Evaluate",
     items: linkTo("guarantees", "security", "comparison", "benchmarks"),
   },
   {

@@ -6,6 +6,8 @@ const tables: Record<string, Table> = {
   "The framework": {
     "Typed machine": {
       "calls/client/put": "write one of 100,000 rows from a client, 64 at a time",
+      "calls/follower/put": "write on a follower, 64 at a time",
+      "calls/follower/put-one-at-a-time": "write on a follower, one at a time",
       "calls/client/get": "read a row from a client, 64 at a time",
       "cluster/typed/put-map-of-100-vs-etcd": "write one of 100 rows from a client, 64 at a time",
       "libraries/typed/100000-items/one-at-a-time": "write on the leader, one at a time",
@@ -80,12 +82,18 @@ export const pageRows: readonly PageRow[] = Object.entries(tables).flatMap(([hea
 
 const readmeNames = [
   "calls/client/put",
-  "cluster/typed/put-map-of-100-vs-etcd",
+  "calls/follower/put",
+  "calls/follower/put-one-at-a-time",
+  "libraries/typed/100000-items/one-at-a-time",
+  "libraries/hand-written/100000-items/1000-in-flight",
+  "files/client/large-put",
+  "files/client/256KiB-puts",
   "walrus/append-one-at-a-time",
   "rpc/unary-64B-64-in-flight",
+  "cluster/typed/put-map-of-100-vs-etcd",
 ];
 
-/** The rows that the README repeats. Keep at least two losses among them. */
+/** The rows that the README repeats. A test compares their share of losses with the page's. */
 export const readmeRows: readonly PageRow[] = pageRows
   .filter(({ name }) => readmeNames.includes(name))
   .map((row) => ({ ...row, heading: "Measured comparisons" }));

@@ -36,3 +36,12 @@ it("has the worst row that the README describes", () => {
   expect(worst?.factor, remedy).toBeGreaterThan(55);
   expect(worst?.factor, remedy).toBeLessThan(95);
 });
+
+it("shows about as large a share of losses in the README as on the benchmark page", () => {
+  const getShareOfLosses = (path: string) => {
+    const comparisons = readText(path).match(/^\|.*\d.* \(.+\) \|$/gm) ?? [];
+    return comparisons.filter((row) => row.includes("**")).length / comparisons.length;
+  };
+  const difference = getShareOfLosses("README.md") - getShareOfLosses("docs/benchmarks.md");
+  expect(Math.abs(difference), "Choose other readmeNames in page-rows.ts").toBeLessThan(0.15);
+});
