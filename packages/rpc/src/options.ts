@@ -66,6 +66,11 @@ export interface RpcOptions {
    * `RESOURCE_EXHAUSTED`. Streams instead wait before they produce their next message. The grown
    * windows of streams, also of a caller's, use up to a quarter. Usage may exceed the budget by one
    * frame for each connection. Default: 256 MiB.
+   *
+   * Each client may leave about 16 MiB of uploads unread. If you lower this or `maxInboundBytes` on
+   * a server, lower them on its clients too. A message's size is known only once it exists. If
+   * streams produce their first large messages at the same moment, and those exceed half of the
+   * budget for one client, the rest fail with `RESOURCE_EXHAUSTED`. Start with messages of 64 KiB.
    */
   readonly maxMemoryBytes?: number;
 }

@@ -57,6 +57,9 @@ export interface RpcCloseOptions extends CloseOptions {
 /**
  * An RPC endpoint, which serves and makes calls on any number of connections. It holds one timer
  * and no threads or handles.
+ *
+ * To share a connection with another protocol, call `acceptStream(stream, connection)` in its
+ * `onStream`.
  */
 export interface Rpc {
   /** The registry of this endpoint's handlers. */

@@ -54,6 +54,8 @@ export interface TaskGroup {
    * Calls a function on a worker thread. Input and result are copied, unless listed for transfer.
    * The input is taken at the call, so the caller may then change it. In both directions, a
    * `Buffer` arrives as a `Uint8Array`.
+   *
+   * A typed array is copied without the rest of its buffer.
    * @throws a copy of the function's error, with `name`, `code`, `cause` and cloneable fields, but
    *   without a custom class.
    * @throws {RuntimeError} `CLOSED`, `BUSY`, `INVALID_CONFIGURATION` or `WORKER_LOST`; or the

@@ -37,6 +37,9 @@ export interface ShippingLaneOptions {
    * The limit on concurrent outgoing transfers per connection. Up to 65,536 more are queued, and
    * further ones fail with `BUSY`. A queued stream is not read, so a producer that feeds several
    * streams in turn needs a place for each. Default: 16.
+   *
+   * Such a producer also needs a higher `maxReceivingPerPeer` on the receiver, or its streams time
+   * out.
    */
   readonly maxSendingPerConnection?: number;
   /**

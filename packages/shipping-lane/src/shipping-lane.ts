@@ -79,6 +79,8 @@ export interface ShippingLane {
    * exceeds `handlerTimeoutMs`, the outcome is `unknown`. If entries change, vanish or cannot be
    * read or named, the others are sent. The call then fails, and `details.failedEntries` has the
    * `path`, `code` and `message` of each.
+   *
+   * A tree that gains entries while it is listed is listed again, up to three times.
    * @returns the totals, and the special files and links that were left out.
    * @throws {LaneError} `NAME_INVALID` if two names collide on the peer's file system, and the
    *   errors of {@link ShippingLane.sendFile}.

@@ -36,6 +36,9 @@ export interface QuicTransportDependencies extends TransportDependencies {
 /**
  * Creates a transport over QUIC with mutual TLS 1.3. No socket is opened and no native code is
  * loaded until `listen()` or `connect()` is called.
+ *
+ * One key may encrypt 2^23 packets. After 2^20, a connection repeats its TLS handshake and moves
+ * its streams to the new keys, without an interruption. Both ends must support that.
  * @throws RangeError that lists every invalid option.
  */
 export function createQuicTransport(

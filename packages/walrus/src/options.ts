@@ -87,6 +87,9 @@ export interface WalrusOptions {
    * - cursor and truncation records, which a full log still accepts so that consumers can progress:
    *   up to a segment or a sixteenth of the log, whichever is more;
    * - what is written while that excess is reclaimed, usually one or two segments.
+   *
+   * A short entry may still fit after a long one has failed. If another program fills the volume,
+   * the log may not open until some space is free.
    */
   readonly maxDiskBytes?: number | undefined;
   /**

@@ -122,11 +122,18 @@ export interface NodeDependencies {
   /**
    * Whether clients may use the shipping lane too: those of any role reach `onRequest`, and `admin`
    * and `read-write` clients reach `onOffer`. Default: false.
+   *
+   * To resume after `OCTOPII_LANE_INTERRUPTED`, a client repeats its call with
+   * `error.details.member`. Membership is checked only when a transfer starts, so revoke a removed
+   * node's certificate to end its transfers.
    */
   readonly allowLaneClients?: boolean;
   /**
    * Whether `read-only` clients may read and list the replicated files, and `read-write` clients
    * also put and delete them. An `admin` always may. Default: false.
+   *
+   * `authorize` receives the file's name, the prefix of a listing, or `octopii-file-` for a new
+   * upload.
    */
   readonly allowFileClients?: boolean;
   /**

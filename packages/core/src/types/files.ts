@@ -95,6 +95,13 @@ export interface ListFilesOptions extends FileReadOptions {
  * Calls are linearizable, and take effect at most once. They are not atomic with commands. A client
  * needs the nodes' `allowFileClients`, unless it is an administrator. Every call may throw a
  * `CoreError` with a `CallErrorCode`.
+ *
+ * A file of up to 32 KiB travels in the log. It takes the slower path of a large file if the put
+ * has `onProgress`, the file exceeds `maxEntryBytes`, a member is short of space, the state machine
+ * has no `snapshot`, or the cluster version is below 3. Deleting many small files compacts the log.
+ *
+ * A paused download holds about 256 KiB on each side. One that was fast before also keeps the
+ * window that it has grown, within `maxRpcMemoryBytes`.
  */
 export interface Files {
   /**
@@ -105,6 +112,9 @@ export interface Files {
    *
    * Equal content gives an equal reference in one cluster and its restored backups. A reference
    * cannot be computed from a checksum. Uploading again is always safe, and repairs a lost file.
+   *
+   * A purge deletes an unused upload as soon as `graceMs` has passed. A record that refers to a
+   * lost and deleted upload can still be edited.
    * @throws {CoreError} as {@link put} does, or `STATE_MACHINE_MISMATCH` if the cluster runs a
    *   store or a hand-written state machine.
    */

@@ -23,6 +23,9 @@ export interface StateMachine {
    * Identifies the command format, in 1 to 64 letters, digits and `._-/@:`. Callers pass it as the
    * `stateMachine` option. It must be the same on every member, and cannot be changed or removed
    * later, so leave the version out. Names that start with `octopii.` are reserved.
+   *
+   * Members with different names refuse to connect, so only the majority serves during a rollout
+   * that adds one.
    */
   readonly name?: string;
   /**
@@ -93,6 +96,9 @@ export interface StateMachine {
    * Replaces the state with the output of {@link StateMachine.snapshot}. Chunk boundaries are not
    * preserved. The promise must resolve only after the state is complete. If it rejects, resolves
    * with bytes unread, or a chunk cannot be read, the node stops or fails to start.
+   *
+   * The chunks are plain `Uint8Array`s, on which node-tar hangs. Pipe it from
+   * `Readable.from(chunks, { objectMode: false })`.
    */
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**
@@ -194,6 +200,9 @@ export interface StateIntegrity {
 /**
  * The storage of a state machine that keeps its state on disk. `apply` writes to a buffer, such as
  * an open transaction, that `apply` and `query` can read. Only `persist` commits that buffer.
+ *
+ * A restart from a checkpoint reads neither the snapshot nor older log segments, so it does not
+ * find damage in them. `octopii wal verify` checks the segments.
  */
 export interface StatePersistence {
   /**

@@ -12,7 +12,12 @@ import { anAddress } from "./address-rule.ts";
 export interface Membership {
   /** Adds a non-voting member. An existing voter keeps its vote. */
   addLearner(id: NodeId, address: string, options?: ChangeOptions): Promise<void>;
-  /** Adds a voter once it has caught up, or promotes the learner at `address`. */
+  /**
+   * Adds a voter once it has caught up, or promotes the learner at `address`.
+   *
+   * It fails after `requestTimeoutMs` without progress. If `restore()` or `apply()` computes for
+   * that long between two chunks or batches, pass `timeoutMs` and raise `stallTimeouts`.
+   */
   addVoter(id: NodeId, address: string, options?: VoterOptions): Promise<void>;
   /** Replaces a voter in one joint change. The new node may take over its address. */
   replaceMember(id: NodeId, newId: NodeId, address: string, options?: VoterOptions): Promise<void>;

@@ -76,6 +76,11 @@ export interface SimulateOptions<Input, Output> {
  * properties, durability, liveness and linearizability. Call it once per seed.
  *
  * A failed check is returned as `failure` in the result, never thrown.
+ *
+ * In a typed handler, the seed determines `Date`, `Temporal.Now`, `performance.now()`,
+ * `Math.random()` and the random functions of `crypto`. It cannot determine a generated key, a
+ * function that was saved earlier, or a library that buffers random bytes. Commands above 128 KiB
+ * need `plan: { streamWindowBytes: 262144 }`.
  * @throws {RangeError} if the options are invalid.
  */
 export async function simulate<Input, Output>(

@@ -10,6 +10,9 @@ export interface TypedCommandOptions extends SessionCallOptions {
    *
    * It has 1 to 256 characters. All callers and commands share the keys, so prefix a key that a
    * user has chosen with that user's ID. See also the definition's option `idempotency`.
+   *
+   * Keys survive migrations, and are in snapshots and backups. After a purge, a key still keeps its
+   * command from running again, but returns no result.
    */
   readonly idempotencyKey?: string | undefined;
 }

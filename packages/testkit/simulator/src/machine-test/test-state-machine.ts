@@ -29,6 +29,9 @@ import { type Recording, type StateMachineTestOptions, TestReplica } from "./tes
  *
  * For a typed machine, only the first replica runs the commands, with a clock and random numbers
  * that the seed determines. A command that throws anything but a `Rejection` fails the test.
+ *
+ * It cannot find a crash between two synchronous writes, a value that a module computes when it
+ * loads, or, in a worker thread, a dependence on the time zone.
  * @returns How many commands were accepted and rejected.
  * @throws {Error} that names the failed check and the seed, and shows the difference.
  */

@@ -36,6 +36,9 @@ const descriptions: Record<Strategy, string> = {
  *
  * A run also fails if the old code erases a field of the new code, a unique index has duplicates,
  * or the new code rejects a stored row or the input of a pending job or timer.
+ *
+ * It fails too if an index or a migration does not finish. The check for erased fields skips those
+ * in arrays, and names with anything but letters and `_`.
  * @returns the statistics of each run.
  * @throws {Error} at the first failed check, with the seed and its kind of rollout. Its `cause` is
  *   the result of that run.

@@ -272,6 +272,12 @@ export class World {
 
 /**
  * Creates a simulated world.
+ *
+ * A power failure keeps, loses or tears unsynced writes, but never tears a sector of 512 bytes. A
+ * failed fsync may drop its data. A write copies its bytes at once, so reusing a buffer too early
+ * is not detected. A killed process just stops responding, as with QUIC, unless you pass
+ * `resetConnections`. The network has no congestion control, and its certificates authenticate
+ * nothing.
  * @throws {TestingError} `OCTOPII_INVALID_ARGUMENT`, listing every invalid option.
  */
 export function createSimulation(options: SimulationOptions): World {

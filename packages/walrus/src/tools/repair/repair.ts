@@ -42,6 +42,10 @@ const unchanged: RepairReport = {
  * Reading a topic that may have lost entries fails with `OCTOPII_WALRUS_DATA_LOSS` until a call
  * with `acceptLoss`. The log also gets a new ID, so opening it with the old `expectedLogId` fails.
  * After a crash or an error, call this function again. Run it as the user who owns the log.
+ *
+ * Lost entries at the end of a topic free their indexes for reuse. A lost acknowledgement repeats
+ * its entry, and a lost truncation or deletion can bring entries back. A topic whose name is lost
+ * becomes `(topic N)`.
  * @throws {WalrusError} `OCTOPII_WALRUS_LOCKED` if the log is in use, `OCTOPII_WALRUS_CORRUPT` if
  *   nothing can be salvaged, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`, or
  *   `OCTOPII_WALRUS_REPAIR_INTERRUPTED` from a dry run
