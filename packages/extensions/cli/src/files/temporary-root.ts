@@ -8,6 +8,8 @@ import { failedError } from "../errors.ts";
  * Returns the directory for temporary files. In a container with a read-only root, only the node's
  * volume is writable, so without `TMPDIR` this falls back to the parent of `OCTOPII_DIRECTORY`. It
  * never returns the data directory itself, which a restore needs empty.
+ *
+ * A killed command leaves an `octopii-*` there, which can be deleted.
  * @throws `OCTOPII_CLI_FAILED` if neither is writable.
  */
 export function findTemporaryRoot(): string {

@@ -33,6 +33,11 @@ export type Handler<Context> =
  * A replaced row keeps its expiry, and a new row gets the table's TTL. A step that seems to read a
  * misspelled field is refused. The field may be optional, so the leader first runs the later steps,
  * without committing them, until one row has a value or time is up.
+ *
+ * A step whose rows lack a default runs several times, to find the fields for which it has its own
+ * fallback. If it looks in an index that a default has not reached, the leader first writes that
+ * default, and a trial ends early if that concerns many rows. The lookup fails if it asks for
+ * `missing` in that field, or if only a skipped release would have built the index.
  */
 export type Migration<T = Tables, Context = CommandContext<T>> = (
   context: Context,
