@@ -247,6 +247,18 @@ describe("metadata", () => {
     );
   });
 
+  it("keeps no slab of Buffer's pool alive for a reused block", () => {
+    const [encoder, decoder] = [new MetadataEncoder(), new MetadataDecoder()];
+    const [, second, third] = [1, 2, 3].map(() => encoder.encode({ token: "secret" }));
+    expect(third).toBe(second);
+    expect(third?.buffer.byteLength).toBe(third?.length);
+    const block = encodeMetadata({ token: "secret" });
+    const before = Buffer.allocUnsafe(8);
+    decoder.decode(block, 0, block.length);
+    // The next allocation is adjacent, unless it starts a new slab.
+    expect(Buffer.allocUnsafe(8).byteOffset).toBeLessThanOrEqual(before.byteOffset + 8);
+  });
+
   it("rejects an invalid key or an oversized block", () => {
     expect(() => encodeMetadata({ "": "x" })).toThrow(/1 to 255 bytes/);
     expect(() => encodeMetadata({ ["k".repeat(256)]: "x" })).toThrow(/1 to 255 bytes/);
