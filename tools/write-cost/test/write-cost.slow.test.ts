@@ -57,8 +57,8 @@ const typedLimits = {
 };
 
 /**
- * The same for a batch of small commands. V8 allocates more while it counts calls, because it then
- * optimizes less. The heap also depends on the release of Node.js, so it has a quarter to spare.
+ * The same for a batch of small commands. These nodes allocate more than usual, because they do
+ * not optimize. The heap also depends on the release of Node.js, so it has a quarter to spare.
  */
 const batchCommands = 64;
 const batchLimits = {
@@ -97,8 +97,13 @@ async function startNodes(isTyped: boolean) {
     const script = new URL("../counted-node.ts", import.meta.url);
     // V8 may miss the calls of functions that it loads from the compile cache.
     const env = { ...process.env, NODE_COMPILE_CACHE: undefined };
+    // Inlined calls can be missed too, and a busy machine optimizes later.
+    const execArgv = ["--no-opt", "--no-maglev"];
+    // V8 sizes the young generation by the machine's memory. In a small one, most batches would
+    // include a collection, which hides what they allocate.
+    if (isTyped) execArgv.push("--min-semi-space-size=64", "--max-semi-space-size=64");
     // With slow ticks, a busy machine causes no election before time stops.
-    const node = await fork(script, id, { tickMs: 500, isTyped }, { env });
+    const node = await fork(script, id, { tickMs: 500, isTyped }, { env, execArgv });
     await once(node, "message");
     return node;
   };
@@ -178,19 +183,19 @@ async function sampleCommands(
   return samples;
 }
 
-/** The median ignores the first commands, and an unusual order of acknowledgements. */
+/**
+ * Periodic work, the first commands and unusual orders of acknowledgements can add to half of the
+ * samples, so a count is judged by its 20th percentile. The heap errs the other way.
+ */
 function expectWithin(limit: Partial<Limit>, samples: readonly Sample[], role: string): void {
   for (const [kind, max] of Object.entries(limit) as [keyof Limit, number][]) {
-    const count =
-      kind === "calls"
-        ? countUsualCalls(samples)
-        : getQuantile(
-            samples.map((counts) => counts[kind]),
-            0.5,
-          );
+    const values = kind === "calls" ? [countUsualCalls(samples)] : samples.map((one) => one[kind]);
+    const median = getQuantile(values, 0.5);
+    const count = kind === "heapKiB" ? median : getQuantile(values, 0.2);
     expect.soft(count, `${kind} on the ${role}`).toBeLessThanOrEqual(max);
     // A limit of 1 on other work allows for an occasional turn, but the I/O always happens.
-    if (max > (kind in followerIo ? 0 : 1)) expect(count, `${kind} are counted`).toBeGreaterThan(0);
+    if (max > (kind in followerIo ? 0 : 1))
+      expect(median, `${kind} are counted`).toBeGreaterThan(0);
   }
 }
 
