@@ -51,6 +51,16 @@ it("imports an export in JSON, and notices a row that differs only in such a val
   expect(await read()).toEqual(spellOut(values));
 });
 
+it("exports the same rows without the admin role", async () => {
+  await write(...rows);
+  const exportRows = async (role: readonly string[]) => {
+    const { code, stdout, stderr } = await octopii("data", "export", "-", "things", ...role);
+    expect(code, stderr).toBe(0);
+    return stdout.split("\n").slice(1);
+  };
+  expect(await exportRows(app.reader)).toEqual(await exportRows(app.admin));
+});
+
 it("imports an export in CSV, once the types are stated", async () => {
   const file = join(directory, "rows.csv");
   await write(...rows);

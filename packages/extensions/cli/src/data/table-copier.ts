@@ -1,5 +1,5 @@
 import type { FileHandle } from "node:fs/promises";
-import { deserialize, serialize } from "node:v8";
+import { createStoredCodec } from "@octopii/core/internal";
 import { isStoreError } from "@octopii/store";
 import type { ChangePosition, Row, RowChangePage, StoreDescription } from "@octopii/store/admin";
 import { runQuery } from "../client/requests.ts";
@@ -11,6 +11,9 @@ import { showValue } from "./json.ts";
 const maxChangedKeyBytes = 128 * 1024 * 1024;
 const mapEntryBytes = 64;
 const remedy = "Use a certificate with the admin role, which exports from a backup";
+
+/** `v8.serialize` refuses Temporal values. The store has already limited each row's size. */
+const codec = createStoredCodec({ maxDepth: 512, maxItems: Number.MAX_SAFE_INTEGER });
 
 /** Where a page is in the temporary file. */
 type Extent = readonly [offset: number, bytes: number];
@@ -136,7 +139,7 @@ export class TableCopier {
   async #append(pages: Extent[], rows: readonly Row[]): Promise<void> {
     this.#signal.throwIfAborted();
     if (rows.length === 0) return;
-    const bytes = serialize(rows);
+    const bytes = codec.encode(rows);
     await this.#file.appendFile(bytes);
     pages.push([this.#fileBytes, bytes.length]);
     this.#fileBytes += bytes.length;
@@ -144,6 +147,6 @@ export class TableCopier {
 
   async #read<Page>([offset, bytes]: Extent): Promise<Page> {
     const { buffer, bytesRead } = await this.#file.read(Buffer.alloc(bytes), 0, bytes, offset);
-    return deserialize(buffer.subarray(0, bytesRead));
+    return codec.decode(buffer.subarray(0, bytesRead)) as Page;
   }
 }
