@@ -74,7 +74,7 @@ export async function runOnPool(
     if (signal.aborted) throw error;
     if (Atomics.load(hasReturned, 0) === 1)
       throw new DOMException(
-        `The result of "${name}" could not be cloned. Return plain data without functions or symbols, and wrap only the whole result in transferred().`,
+        `The result of "${name}" could not be cloned. Return plain data without functions, symbols or Temporal values, and wrap only the whole result in transferred().`,
         "DataCloneError",
       );
     // The input could not be sent, so the function has not run.
