@@ -31,6 +31,14 @@ const store = defineStore({
   },
   jobs: {
     echo: (input: unknown) => input,
+    give(name: Name, { updateProgress }: { updateProgress(value: unknown): void }) {
+      updateProgress(fixed[name]);
+      return fixed[name];
+    },
+    parse: {
+      input: z.string().transform((text) => Temporal.Instant.from(text)),
+      run: (at: Temporal.Instant) => at.epochMilliseconds,
+    },
     round: { input: z.object({ at: toHour }), run: (input: { at: Temporal.Instant }) => input },
   },
   commands: {
@@ -227,4 +235,84 @@ it.for([1, 3])("writes no such value before cluster version 3, while node %i lea
   expect(spellOut(await run(waiting))).toEqual(spellOut(instant));
   await world.runFor(6_000);
   expect(await run(client.queries.keys())).toEqual(["a", "halves", "plain"]);
+});
+
+/** Starts a cluster in which node 3 lacks cluster version 3 until `upgrade()`. */
+async function startHalfUpgraded() {
+  // All jobs must meet in one worker.
+  const options = (one: number) => (one === 1 ? {} : { worker: false });
+  let maxClusterVersion = 2;
+  const dependencies = (one: number) => ({ maxClusterVersion: one === 3 ? maxClusterVersion : 3 });
+  const cluster = await startCluster(store, { dependencies, options } as never);
+  await cluster.run(cluster.node(1).cluster.transferLeadership(1));
+  await cluster.world.runFor(1_000);
+  const upgrade = async (definition = store) => {
+    maxClusterVersion = 3;
+    await cluster.restart(3, definition);
+  };
+  return { ...cluster, upgrade };
+}
+
+it("delays only the job whose result needs cluster version 3", async () => {
+  const { run, node, world, upgrade } = await startHalfUpgraded();
+  const { jobs } = node(1);
+  const waiting = await run(jobs.enqueue("give", "instant"));
+  await world.runFor(1_000);
+  const others = await run(
+    Promise.all([jobs.enqueue("give", "plain"), jobs.enqueue("parse", instant.toString())]),
+  );
+  await world.runFor(1_000);
+  const states = await run(Promise.all([waiting, ...others].map((id) => jobs.get(id))));
+  expect(states).toMatchObject([
+    { state: "active" },
+    { state: "completed", result: 1 },
+    { state: "completed", result: instant.epochMilliseconds },
+  ]);
+  await upgrade();
+  expect(spellOut(await run(jobs.wait(waiting)))).toEqual(spellOut(instant));
+});
+
+it("runs onElected once the cluster has version 3, however long that takes", async () => {
+  const { run, node, world, restart, upgrade } = await startHalfUpgraded();
+  const next = defineStore({
+    name: "app",
+    include: [store],
+    onElected: ({ db }) => db.rows.set("a", instant),
+  }) as unknown as typeof store;
+  for (const id of [2, 3, 1]) await restart(id, next);
+  await world.runFor(10_000);
+  await upgrade(next);
+  expect(await run(node(1).commands.give("plain"))).toBe(1);
+  expect(spellOut(await run(node(1).queries.get("a")))).toEqual(spellOut(instant));
+});
+
+it("serves while the backfill of a default waits for cluster version 3", async () => {
+  const define = (schema: z.ZodType) =>
+    defineStore({
+      name: "app",
+      tables: { rows: table(schema) },
+      commands: { add: ({ db }) => db.rows.set("a", {}), ping: () => 1 },
+    });
+  const dependencies = () => ({ maxClusterVersion: 2 });
+  const cluster = await startCluster(define(z.object({})), { dependencies } as never);
+  await cluster.run(cluster.leader().commands.add());
+  await cluster.powerCycle([1, 2, 3], 0, define(z.object({ at: anInstant.default(instant) })));
+  expect(await cluster.run(cluster.leader().commands.ping())).toBe(1);
+});
+
+it("names the members for which a migration waits", async () => {
+  const { run, node, world, restart, upgrade } = await startHalfUpgraded();
+  const next = defineStore({
+    name: "app",
+    include: [store],
+    version: 2,
+    migrations: { 2: ({ db }) => db.rows.set("a", instant) },
+  }) as unknown as typeof store;
+  for (const id of [2, 1]) await restart(id, next);
+  await world.runFor(15_000);
+  const alarms = [1, 2].flatMap((id) => node(id).cluster.status().alarms);
+  expect(JSON.stringify(alarms)).toContain("older release of Octopii: 3.");
+  await upgrade(next);
+  await world.runFor(5_000);
+  expect(spellOut(await run(node(1).queries.get("a")))).toEqual(spellOut(instant));
 });

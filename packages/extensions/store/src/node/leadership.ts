@@ -1,6 +1,6 @@
 import { sleep } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
-import { isExpiryBacklog } from "../definition/errors.ts";
+import { isExpiryBacklog, isVersionWait } from "../definition/errors.ts";
 import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.ts";
 import { createNotLeaderError } from "../execution/executor/executor.ts";
 import type { Transaction } from "../execution/executor/transaction.ts";
@@ -8,6 +8,7 @@ import type { SchemaMigrator } from "../schema/schema-migrator.ts";
 import type { Feature, StoreParts } from "../schema/store-parts.ts";
 
 const retryDelayMs = 100;
+const versionRetryDelayMs = 1_000;
 /** How long a command waits for this new leader. A migration takes longer, so callers retry. */
 const maxHoldMs = 200;
 
@@ -134,14 +135,26 @@ export class Leadership {
 
   /** Commits what must precede every command of this leader. It is retried if it rejects. */
   async #prepare(signal: AbortSignal): Promise<void> {
-    const { definition, executor } = this.#parts;
+    const { definition, executor, scheduler, logger } = this.#parts;
     for (const feature of this.#features) if (feature.recover) await feature.recover();
     const interruptions = await this.#schema.prepare(signal, (tx) => {
       for (const feature of this.#features) feature.prepare?.(tx);
       return definition.onElected.length === 0 ? null : beginAttempt(tx, "onElected");
     });
     if (interruptions === null || signal.aborted) return;
-    const run = () => executor.submit((tx) => runOnElected(tx, this.#parts, interruptions));
+    const run = async (): Promise<void> => {
+      // Wait here for an upgrade. Each new takeover would count as a crash of the handlers, which
+      // would soon be skipped.
+      while (!signal.aborted) {
+        try {
+          return await executor.submit((tx) => runOnElected(tx, this.#parts, interruptions));
+        } catch (error) {
+          if (!isVersionWait(error)) throw error;
+          logger.warn({ error }, "onElected waits for the cluster's version");
+          await sleep(scheduler, versionRetryDelayMs, signal);
+        }
+      }
+    };
     await run().catch(async (error: unknown) => {
       if (!isExpiryBacklog(error)) throw error;
       await this.#schema.deleteBacklog(signal);

@@ -162,7 +162,7 @@ export class SchemaMigrator implements Rollout {
       );
     }
     return createUnavailableError(
-      `The store is waiting for a migration, or for a leader whose code matches the stored schema. This node runs version ${this.release.version}.`,
+      `The store is waiting for a migration, or for a leader whose code matches the stored schema. This node runs version ${this.release.version}. If that lasts, look for the alarm deployStuck.`,
     );
   }
 

@@ -1,4 +1,5 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
+import { spellOut } from "@octopii/test-helpers/temporal-values";
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { encodeJobInput, readJobInput } from "../../src/features/jobs/job-input.ts";
@@ -39,6 +40,26 @@ it.each([1, 1_000])("gives every attempt the input of the enqueue (%i bytes)", a
   expect(decided.reference).toBeGreaterThan(0);
   expect(seen).toEqual(Array(4).fill({ ...decided, url: new URL(raw.url) }));
   expect((await cluster.run(jobs.get(id)))?.input).toEqual(decided);
+});
+
+it("converts plain data to Temporal values in the worker, and keeps a generated one", () => {
+  let count = 0n;
+  const at = z.string().transform((text) => Temporal.Instant.from(text));
+  const times = z.array(at).transform((items) => new Set(items));
+  const input = z.object({ at, times, made: z.any().default(() => new Temporal.Instant(count++)) });
+  const code = withSchema(input);
+  const text = "2031-05-17T09:30:00Z";
+  const raw = { at: text, times: [text] };
+  const converted = { at: at.parse(text), times: times.parse([text]) };
+  const stored = encodeJobInput(code, "work", raw);
+  const { made } = Object(readJobInput(code, "work", stored));
+  expect(made).toBeInstanceOf(Temporal.Instant);
+  expect(spellOut(readJobInput(code, "work", stored))).toEqual(spellOut({ ...converted, made }));
+  // Without the default, this is what releases before cluster version 3 store and can read.
+  const plain = withSchema(z.object({ at, times }));
+  const old = encodeJobInput(plain, "work", raw);
+  expect(old).toEqual([expect.any(Uint8Array), expect.any(String), null, true]);
+  expect(spellOut(readJobInput(plain, "work", old))).toEqual(spellOut(converted));
 });
 
 it("takes only new fields and changed types from a newer schema", () => {

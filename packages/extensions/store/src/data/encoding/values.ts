@@ -1,4 +1,4 @@
-import { describeCause } from "@octopii/common";
+import { describeCause, newValues } from "@octopii/common";
 import { createStoredCodec } from "@octopii/core/internal";
 import type { Codec } from "@octopii/rpc";
 import { createValueError } from "../../definition/errors.ts";
@@ -43,11 +43,18 @@ export function readValue<Value>(
   return bytes && (trustedCodec.decode(bytes) as Value);
 }
 
-export function isStorable(value: unknown): boolean {
+/** `new` stands for a storable value that contains one of the {@link newValues}. */
+export function classifyValue(value: unknown): "plain" | "new" | "unstorable" {
+  const { count } = newValues;
   try {
     encodeValue(value);
-    return true;
+    return newValues.count === count ? "plain" : "new";
   } catch {
-    return false;
+    return "unstorable";
+  } finally {
+    // The bytes are discarded, so the running command must not wait for a cluster version.
+    newValues.count = count;
   }
 }
+
+export const isStorable = (value: unknown): boolean => classifyValue(value) !== "unstorable";

@@ -1,5 +1,5 @@
 import { formatValue, hasFields, isSameValue } from "@octopii/common";
-import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.ts";
+import { classifyValue, decodeValue, encodeValue, isStorable } from "../../data/encoding/values.ts";
 import { hashSchema } from "../../data/tables/hash-schema.ts";
 import type { ModuleDefinition } from "../../definition/definition.ts";
 import { StoreError } from "../../definition/errors.ts";
@@ -52,7 +52,7 @@ export function encodeJobInput(code: Code, name: string, input: unknown): Stored
   if (isSameValue(whole, raw)) return [bytes, hash];
   const output = toStorable(whole, raw);
   const encoded = isSameValue(output, raw) ? null : encodeValue(output, subject);
-  return [bytes, hash, encoded, output !== whole];
+  return [bytes, hash, encoded, !isSameValue(output, whole)];
 }
 
 /**
@@ -90,16 +90,25 @@ function findSchema({ jobs, release }: Code, name: string) {
   };
 }
 
-/** Replaces each part that cannot be stored, such as a URL, by the raw input at that path. */
+/**
+ * Replaces each part that cannot be stored, such as a URL, by the raw input at that path. A
+ * Temporal value that the schema has made of plain data is replaced too, because the caller has
+ * passed nothing that needs cluster version 3, and older nodes and workers must read its job.
+ */
 function toStorable(output: unknown, raw: unknown): unknown {
-  if (isStorable(output)) return output;
+  const kind = classifyValue(output);
+  if (kind === "plain") return output;
+  if (kind === "new" && (raw === undefined || raw === null || classifyValue(raw) === "new"))
+    return output;
   const convert = (item: unknown, key: string | number) => toStorable(item, getPart(raw, key));
   return hasFields(output) ? mapParts(output, convert) : raw;
 }
 
 /** Returns the stored output, with the parts of `own` that could not be stored. */
 function addUnstorable(stored: unknown, own: unknown): unknown {
-  if (stored !== undefined && isStorable(own)) return stored;
+  const kind = classifyValue(own);
+  if (stored !== undefined && kind === "plain") return stored;
+  if (kind === "new" && !hasFields(own) && classifyValue(stored) === "new") return stored;
   return mapParts(own, (item, key) => addUnstorable(getPart(stored, key), item));
 }
 

@@ -44,7 +44,12 @@ interface Slots {
   isRefused: boolean;
 }
 
-type Loop = "poll" | "sync" | "claim";
+type Loop = "poll" | "claim" | ReportLoop;
+/**
+ * A leader refuses a whole call for one Temporal value if the cluster is not yet upgraded, or if it
+ * does not know the time zone. Such attempts use calls of their own, so that they delay no others.
+ */
+type ReportLoop = "sync" | "newValues";
 
 const defaultConcurrency = 16;
 const maxConcurrency = 10_000;
@@ -92,7 +97,7 @@ export class JobWorker implements Worker {
   #poll: { readonly types: ReadonlySet<Slots>; isEnding: boolean } | null = null;
   readonly #polling = new PendingWork();
   #isAwake = false;
-  #isSyncing = false;
+  readonly #syncing = new Set<ReportLoop>();
   #maxReports = maxJobsPerCall;
   #renewal: { readonly timer: Timer; readonly at: number } | null = null;
   /**
@@ -251,31 +256,35 @@ export class JobWorker implements Worker {
     if (idle.length > 0 && this.#poll === null) void this.#runPoll(idle);
     else if (idle.length > 0) this.#endPoll();
     const types = open.filter(({ hasMore }) => hasMore);
-    if (this.#isSyncing || this.#unreported.size + types.length === 0) return;
-    void this.#runSync(this.#takeReports(), types);
+    void this.#runSync("newValues", []);
+    void this.#runSync("sync", types);
   }
 
-  async #runSync(attempts: readonly JobAttempt[], types: readonly Slots[]): Promise<void> {
-    this.#isSyncing = true;
+  async #runSync(loop: ReportLoop, types: readonly Slots[]): Promise<void> {
+    if (this.#syncing.has(loop)) return;
+    const attempts = this.#takeReports(loop === "newValues");
+    if (attempts.length + types.length === 0) return;
+    this.#syncing.add(loop);
     this.#work.begin();
     try {
-      await this.#sync("sync", attempts, types);
+      await this.#sync(loop, attempts, types);
     } catch (error) {
       if (isStoreError(error, "OCTOPII_TOO_LARGE")) this.#shrinkReports(attempts);
       const { signal } = attempts.length > 0 ? this.#stopped : this.#stopping;
-      await this.#backOff("sync", error, signal);
+      await this.#backOff(loop, error, signal);
     }
     for (const attempt of attempts) if (this.#attempts.has(attempt)) this.#unreported.add(attempt);
-    this.#isSyncing = false;
+    this.#syncing.delete(loop);
     this.#work.end();
     this.#wake();
   }
 
-  #takeReports(): JobAttempt[] {
+  #takeReports(hasNewValues: boolean): JobAttempt[] {
     const attempts: JobAttempt[] = [];
     let bytes = 0;
     for (const attempt of this.#unreported) {
       if (attempts.length === this.#maxReports || bytes >= maxReportBytes) break;
+      if (attempt.hasNewValues !== hasNewValues) continue;
       const { result, error, stack } = attempt.ending ?? {};
       bytes += (result?.length ?? 0) + (error?.message.length ?? 0) + (stack?.length ?? 0);
       attempts.push(attempt);
@@ -413,7 +422,10 @@ export class JobWorker implements Worker {
       }
       delayMs = Math.min(delayMs, attempt.renewedAt + intervalMs - now);
     }
-    while (due.length > 0) void this.#renew(due.splice(0, this.#maxReports));
+    // Only a renewal's progress can hold a new value. See `ReportLoop`.
+    const groups = Map.groupBy(due, (one) => one.hasNewValues && one.progress !== undefined);
+    for (const group of groups.values())
+      while (group.length > 0) void this.#renew(group.splice(0, this.#maxReports));
     if (delayMs < Infinity) this.#renewWithin(delayMs);
   }
 
