@@ -33,6 +33,33 @@ jobs:
           path: .cache/release
           include-hidden-files: true
           if-no-files-found: error
+      - run: npx -y pnpm@12 release:pack --out .cache/prebuilt
+      - uses: actions/upload-artifact@v7
+        with:
+          name: prebuilt
+          path: .cache/prebuilt
+          include-hidden-files: true
+          if-no-files-found: error
+
+  attach:
+    name: Attach the prebuilt tarball
+    needs: [ci, pack]
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    permissions:
+      contents: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          name: prebuilt
+      # The release exists if this job runs again, or if an owner has created it.
+      - run: >-
+          gh release view "$GITHUB_REF_NAME" ||
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md."
+      - run: gh release upload "$GITHUB_REF_NAME" octopii-*.tgz --clobber
 
   # Any code in this job can publish, so it installs no dependencies. Each package's trusted
   # publisher on npm names this file and the environment, so do not rename either.

@@ -10,6 +10,7 @@ import { isRegistryReachable, registryEnv } from "../../shared/registry.ts";
 import { repositoryRoot } from "../../shared/root.ts";
 import { runChecked, runStep } from "../../shared/run.ts";
 import { listEntries, listPublicPackages } from "../../shared/workspace.ts";
+import { packPrebuilt } from "../pack-prebuilt.ts";
 import { resolveThirdParty } from "../vendor-packages.ts";
 
 const timeout = 900_000;
@@ -28,50 +29,66 @@ async function commitSource(cwd: string): Promise<void> {
   await runStep({ cwd }, "git", ...author, "commit", "--no-gpg-sign", "--message=test");
 }
 
-it("runs the README's examples after its install line", { timeout }, async ({ skip }) => {
-  skip(findProgram("git") === null, "git is not installed.");
-  skip(!(await isRegistryReachable()), "The npm registry is unreachable.");
+/** Each returns the options of every install, and the package to install. */
+const sources = {
+  "the git URL": async (root: string) => {
+    await commitSource(join(root, "source"));
+    return ["--allow-git=all", `git+${pathToFileURL(join(root, "source"))}`] as const;
+  },
+  "the prebuilt tarball": async (root: string) =>
+    ["--ignore-scripts", await packPrebuilt(root)] as const,
+};
 
-  const root = createTestDirectory();
-  const [source, cwd] = [join(root, "source"), join(root, "project")];
-  await commitSource(source);
-  mkdirSync(cwd);
-  writeFileSync(join(cwd, "package.json"), "{}");
-  const context = { cwd, env: registryEnv, timeoutMs: timeout };
-  const install = (...specs: string[]) =>
-    runStep(context, "npm", "install", "--no-audit", ...specs);
+it.for(Object.entries(sources))(
+  "runs the README's examples after installing %s",
+  { timeout },
+  async ([, prepare], { skip }) => {
+    skip(findProgram("git") === null, "git is not installed.");
+    skip(!(await isRegistryReachable()), "The npm registry is unreachable.");
 
-  expect(blocks.some((block) => block.code.startsWith("npm install git+URL"))).toBe(true);
-  await install("--allow-git=all", `git+${pathToFileURL(source)}`);
-  // A later install must keep the links to the packages.
-  const added = resolveThirdParty({ "@types/node": "catalog:", "@trpc/server": "catalog:" });
-  await install("--allow-git=all", ...Object.entries(added).map((entry) => entry.join("@")));
-  expect(readText(cwd, "node_modules/@octopii/core/package.json")).not.toContain("./src/");
+    const root = createTestDirectory();
+    const cwd = join(root, "project");
+    const [option, spec] = await prepare(root);
+    mkdirSync(cwd);
+    writeFileSync(join(cwd, "package.json"), "{}");
+    const context = { cwd, env: registryEnv, timeoutMs: timeout };
+    const install = (...specs: string[]) =>
+      runStep(context, "npm", "install", "--no-audit", option, ...specs);
 
-  const examples = blocks.filter(({ flags }) => flags.includes("run"));
-  const files = examples.map(({ source }, index) => {
-    writeFileSync(join(cwd, `example-${index}.mts`), source);
-    return `example-${index}.mts`;
-  });
-  const tsc = join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
-  const options = ["--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"];
-  await runStep(context, process.execPath, tsc, ...options, ...files);
-  const outputs: string[] = [];
-  for (const file of files) {
-    const program = file.replace(".mts", ".mjs");
-    const result = await runChecked(
-      { cwd, env: { HOME: root }, timeoutMs: 60_000 },
-      process.execPath,
-      [program],
+    expect(blocks.some((block) => block.code.startsWith("npm install git+URL"))).toBe(true);
+    await install(spec);
+    // A later install must keep the links to the packages.
+    const added = resolveThirdParty({ "@types/node": "catalog:", "@trpc/server": "catalog:" });
+    await install(...Object.entries(added).map((entry) => entry.join("@")));
+    expect(readText(cwd, "node_modules/@octopii/core/package.json")).not.toContain("./src/");
+
+    const examples = blocks.filter(({ flags }) => flags.includes("run"));
+    const files = examples.map(({ source }, index) => {
+      writeFileSync(join(cwd, `example-${index}.mts`), source);
+      return `example-${index}.mts`;
+    });
+    const tsc = join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
+    const options = ["--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"];
+    await runStep(context, process.execPath, tsc, ...options, ...files);
+    const outputs: string[] = [];
+    for (const file of files) {
+      const program = file.replace(".mts", ".mjs");
+      const result = await runChecked(
+        { cwd, env: { HOME: root }, timeoutMs: 60_000 },
+        process.execPath,
+        [program],
+      );
+      outputs.push(result.stdout.trim());
+    }
+    expect(outputs).toEqual(["2\nHello", "1 tea\n2 coffee", "Hello, Ada"]);
+
+    const names = listPublicPackages(repositoryRoot).map(
+      ({ manifest }) => listEntries(manifest)[0],
     );
-    outputs.push(result.stdout.trim());
-  }
-  expect(outputs).toEqual(["2\nHello", "1 tea\n2 coffee", "Hello, Ada"]);
-
-  const names = listPublicPackages(repositoryRoot).map(({ manifest }) => listEntries(manifest)[0]);
-  const imports = names.map((entry) => `import "${entry?.specifier}";`).join("\n");
-  await runStep(context, process.execPath, "--input-type=module", "--eval", imports);
-  expect(await runStep(context, "npm", "exec", "--no", "--", "octopii", "--help")).toContain(
-    "status",
-  );
-});
+    const imports = names.map((entry) => `import "${entry?.specifier}";`).join("\n");
+    await runStep(context, process.execPath, "--input-type=module", "--eval", imports);
+    expect(await runStep(context, "npm", "exec", "--no", "--", "octopii", "--help")).toContain(
+      "status",
+    );
+  },
+);
