@@ -16,7 +16,7 @@ export type AdminRequest =
   | { readonly type: "resetTime" }
   | { readonly type: "claimBackup" }
   | { readonly type: "turnOffBackup" }
-  | { readonly type: "revoke"; readonly serialNumber: string }
+  | { readonly type: "revoke"; readonly serialNumber: string; readonly cluster?: string }
   | {
       readonly type: "replace";
       readonly id: NodeId;

@@ -173,8 +173,8 @@ export abstract class AdminBase implements ClusterAdmin {
     certificate: string | Uint8Array | X509Certificate,
     { skipChecksum, ...options }: CallOptions & { readonly skipChecksum?: boolean } = {},
   ): Promise<void> {
-    const serialNumber = findSerialNumber(certificate, skipChecksum === true);
-    await this.#change({ type: "revoke", serialNumber }, options);
+    const revoked = findSerialNumber(certificate, skipChecksum === true);
+    await this.#change({ type: "revoke", ...revoked }, options);
   }
 
   turnOffBackup(options: CallOptions = {}): Promise<void> {

@@ -183,7 +183,13 @@ describe("revokeCertificate", () => {
     const { run, connect, node, leader } = await start();
     const client = connect(admin);
     const typo = serial.slice(0, 9) + (serial[9] === "8" ? "B" : "8") + serial.slice(10);
+    const other = { cluster: "staging", name: "laptop" };
+    const foreign = await issueClientCertificate(
+      await createAuthority({ cluster: "staging" }),
+      other,
+    );
     const mistakes = [
+      [foreign.certificate, "not a certificate of cluster test"],
       [typo, "checksum"],
       [serial.slice(0, -2), "checksum"],
       [authority.certificate, "a CA"],

@@ -1,6 +1,7 @@
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import type { NodeParts } from "../../context/node-parts.ts";
 import { encodeRevoke } from "../../protocol/envelope.ts";
+import type { RevokedCertificate } from "../../protocol/find-serial-number.ts";
 import { type SerialNumbers, serialNumbersMethod } from "../../protocol/methods.ts";
 import type { AttemptLimits } from "../../protocol/retry.ts";
 import { parseSerialNumber } from "../../protocol/serial-number.ts";
@@ -22,11 +23,10 @@ export function serveSerialNumbers({ rpc, managedTransport }: NodeParts): void {
 
 /**
  * Appends a revocation, unless it would lock out the caller or leave the cluster without a quorum.
- * @param text - A valid serial number.
  */
 export async function revokeOnLeader(
   leader: NodeParts,
-  text: string,
+  { serialNumber: text, cluster }: RevokedCertificate,
   caller: PeerIdentity | undefined,
   limits: AttemptLimits,
 ): Promise<void> {
@@ -37,6 +37,10 @@ export async function revokeOnLeader(
     new CoreError("OCTOPII_CORE_CHANGE_REJECTED", `Cannot revoke ${serialNumber}: ${why}.`);
   if (raft.status().role !== "leader")
     throw new CoreError("OCTOPII_UNAVAILABLE", "No leader is known to revoke a certificate.");
+  if (cluster !== undefined && cluster !== leader.config.cluster)
+    throw reject(
+      `it is not a certificate of cluster ${leader.config.cluster}. Revoke it in its own`,
+    );
   if (caller?.nodeId === null && parseSerialNumber(caller.serialNumber) === serialNumber)
     throw reject("it is the caller's own certificate. Use another admin certificate");
   // A new leader may not have applied the revocations of its predecessors yet, and would count a

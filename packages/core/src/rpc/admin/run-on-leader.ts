@@ -40,8 +40,7 @@ export async function runOnLeader(
   if (request.type === "claimBackup") return claimBackup(leader, limits);
   if (request.type === "resetTime") return resetTime(leader, limits);
   if (request.type === "turnOffBackup") return turnOffBackup(leader, limits);
-  if (request.type === "revoke")
-    return revokeOnLeader(leader, request.serialNumber, caller, limits);
+  if (request.type === "revoke") return revokeOnLeader(leader, request, caller, limits);
   if (request.type === "skip") return skipOnLeader(leader, request.index, limits);
   const { membership, voterGuard } = leader;
   const { raft } = leader.group;
