@@ -136,7 +136,7 @@ async function openStream(
   try {
     const file = toFileInfo((await messages.next()).value as FileRecord);
     stream = new Readable({
-      // Every chunk fills the buffer, so a stream that nobody reads holds only one.
+      // Every chunk fills the buffer, so an unread stream holds only one.
       highWaterMark: 1,
       read() {
         messages.next().then(

@@ -94,6 +94,13 @@ describe("node options", () => {
     ]);
   });
 
+  it("names listenAddress for a member on port 0", () => {
+    const members = [{ id: validOptions.id, address: "127.0.0.1:0" }];
+    expect(getProblems({ ...validOptions, members })).toEqual([
+      expect.stringContaining("Use listenAddress"),
+    ]);
+  });
+
   it("validates a client's addresses", () => {
     const transport = { listen: fail, connect: fail, close: () => Promise.resolve() };
     expect(() => createClient({ addresses: ["nope"] }, { transport })).toThrow(

@@ -30,7 +30,7 @@ const queues = /* @__PURE__ */ shareAcrossCopies("backupDirectories.v1", () => (
  * A system call on a hung mount cannot be cancelled, and keeps one of libuv's four threads, which
  * all file access of the process needs. The next job therefore starts only when the previous one
  * has ended, even if its caller has timed out. Each term and each restore opens the destination
- * anew, so the queue belongs to the path.
+ * again, so the queue belongs to the path.
  */
 export async function runInDirectory<Result>(
   fileSystem: FileSystem,

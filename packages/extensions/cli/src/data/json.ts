@@ -143,7 +143,7 @@ export function parseValue(text: string, subject = "The value", hasTags = true):
     const reason = escapeText(describeCause(cause)).replace(/\.$/, "");
     const hint =
       cause instanceof SyntaxError
-        ? ` Put text and field names in double quotes${shellAdvice}.`
+        ? ` Remove any comment or trailing comma, and put text and field names in double quotes${shellAdvice}.`
         : "";
     throw inputError(`${subject} is not valid JSON: ${reason}.${hint}`, { cause });
   }

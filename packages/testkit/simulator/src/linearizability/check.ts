@@ -89,7 +89,7 @@ export function checkLinearizability<State, Input, Output>(
   // Object.is would never match two states, so the search could take hours.
   if (model.equal === undefined && typeof model.init() === "object")
     throw new RangeError(
-      `Model "${model.name}" has object states, so it needs an equal() function, such as isDeepStrictEqual from node:util.`,
+      `Model "${model.name}" has object states, so it needs an equal() function, such as isDeepStrictEqual from node:util. That one ignores the values of Temporal objects, so keep those as text.`,
     );
   if (model.equal) checkDecision("The model's equal()", model.equal(model.init(), model.init()));
   const partitions = splitHistory(model, history);

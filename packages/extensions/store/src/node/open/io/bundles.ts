@@ -7,8 +7,8 @@ import type { SharedStore } from "./shared-store.ts";
 interface Bundle {
   readonly store: OpenedStore;
   application: Application;
-  /** The number of edits when its code was last known to be current. */
-  edits: number;
+  /** The number of edits when its code was last known to be current, or null once it is replaced. */
+  edits: number | null;
 }
 
 /**
@@ -66,9 +66,9 @@ export class Bundles {
 
   #use(bundle: Bundle): void {
     if (bundle.edits === this.#edits) return;
-    // The caller may be a leftover timer of old code. -1 matches no count of edits, so the newest
-    // bundle takes the node back at its next use.
-    (this.#newest as Bundle).edits = -1;
+    // The caller may be a leftover timer of old code, so the newest bundle must take the node back
+    // at its next use.
+    if (this.#newest !== undefined) this.#newest.edits = null;
     bundle.edits = this.#edits;
     this.shared.reload(bundle.application);
   }
