@@ -53,3 +53,8 @@ export const base: Options = {
     "@octopii/typed-state",
   ],
 };
+
+/** For a package that reports its version. `pnpm build` sets the variable. */
+export const withVersion: Options = {
+  define: { packageVersion: JSON.stringify(process.env.OCTOPII_BUILD_VERSION) ?? "undefined" },
+};

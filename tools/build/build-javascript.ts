@@ -4,6 +4,7 @@ import { spawn } from "cross-spawn";
 import "../../packages/internal/system/generate-thread-source.mjs";
 import { repositoryRoot } from "../shared/root.ts";
 import { createToolEnvironment } from "../shared/run.ts";
+import { findBuildVersion } from "./find-build-version.ts";
 
 /**
  * Builds the JavaScript of `targets` and their dependencies, or of all packages. Prints a line to
@@ -12,9 +13,10 @@ import { createToolEnvironment } from "../shared/run.ts";
 export async function buildJavaScript(...targets: string[]): Promise<void> {
   const filter = targets.map((target) => `--filter=${target}...`);
   const args = ["run", "build", "--log-order=stream", ...filter];
+  const version = findBuildVersion(repositoryRoot, process.env.OCTOPII_BUILD_SOURCE);
   const turbo = spawn("turbo", args, {
     cwd: repositoryRoot,
-    env: createToolEnvironment(),
+    env: { ...createToolEnvironment(), OCTOPII_BUILD_VERSION: version },
     stdio: ["ignore", "pipe", "pipe"],
   });
   const lines: string[] = [];

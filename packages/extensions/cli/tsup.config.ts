@@ -1,7 +1,8 @@
 import { defineConfig } from "tsup";
-import { base } from "../../../tsup.base.ts";
+import { base, withVersion } from "../../../tsup.base.ts";
 
 export default defineConfig({
   ...base,
+  ...withVersion,
   entry: ["src/index.ts", "src/main.ts", "src/schema/check-process.ts"],
 });

@@ -90,5 +90,7 @@ it.for(Object.entries(sources))(
     expect(await runStep(context, "npm", "exec", "--no", "--", "octopii", "--help")).toContain(
       "status",
     );
+    const version = await runStep(context, "npm", "exec", "--no", "--", "octopii", "--version");
+    expect(version).toMatch(spec.startsWith("git+") ? /^[\d.]+\+[\da-f]{8}$/m : /^\d+\.\d+\.\d+/);
   },
 );

@@ -1,7 +1,11 @@
 import { readFileSync } from "node:fs";
 
+/** The build inlines it, with the commit of a build that is not a release. */
+declare const packageVersion: string | undefined;
+
 /** Returns the CLI's version. This file is one folder below `package.json`, as the bundle is. */
 export function readVersion(): string {
+  if (typeof packageVersion === "string") return packageVersion;
   const manifest = readFileSync(new URL("../package.json", import.meta.url), "utf8");
   return (JSON.parse(manifest) as { version: string }).version;
 }

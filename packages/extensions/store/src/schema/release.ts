@@ -2,7 +2,9 @@ import { anObject, objectOrEmpty, type Rule, rule } from "@octopii/common";
 
 /** The release that a caller sends with its calls. A remote client may leave out either part. */
 export interface CallerRelease {
+  /** The option `version` of the definition. */
   readonly version?: number | undefined;
+  /** The option `release`. Calls send it under this name. */
   readonly number?: number | undefined;
 }
 
