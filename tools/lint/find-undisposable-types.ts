@@ -8,7 +8,7 @@ import ts from "typescript";
  * This excuses only the contract. An exported function that creates such an object for its caller
  * to close returns `Contract & AsyncDisposable`.
  */
-export const implementedByUsers: readonly string[] = [
+const implementedByUsers: readonly string[] = [
   "BackupDestination",
   "BackupExtension",
   "CallTarget",

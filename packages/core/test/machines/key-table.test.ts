@@ -27,7 +27,7 @@ it("hides expired keys at once, and deletes only as many as it is told", () => {
   expect(slices).toBe(10);
 });
 
-it("has the same keys, size and snapshot, whenever a replica deletes the expired ones", () => {
+it("has the same keys, size and snapshot, whenever a replica deletes the expired ones", async () => {
   const time = fc.integer({ min: 1, max: 50_000 });
   const step = fc.oneof(
     { weight: 8, arbitrary: fc.tuple(fc.constant("set"), time, fc.nat(29)) },
@@ -57,5 +57,5 @@ it("has the same keys, size and snapshot, whenever a replica deletes the expired
     for (const [hash, record] of model) expect(lazy.get(hash)).toBe(record);
     expect([...(lazy.capture() ?? [])]).toEqual([...(eager.capture() ?? [])]);
   });
-  fc.assert(check);
+  await fc.assert(check);
 });

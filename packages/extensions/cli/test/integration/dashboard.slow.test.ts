@@ -73,7 +73,9 @@ describe("the dashboard in Chromium", () => {
     const file = join(root, "large");
     writeFileSync(file, new Uint8Array(20 * 2 ** 20));
     const config = ["--config", join(directory, "client.json")];
-    expect(await start(["files", "put", "large", file, ...config]).ended).toMatchObject({ code: 0 });
+    expect(await start(["files", "put", "large", file, ...config]).ended).toMatchObject({
+      code: 0,
+    });
     await waitFor(page, "tr.leader td[data-label=Size]", /^[2-9]\d[.\d]* MiB/);
     await page.getByRole("link", { name: "Tables" }).click();
     await waitFor(page, "#rows", "hunter2");

@@ -70,7 +70,13 @@ describe("mayHaveDefault", () => {
     ["next.next.role", tree],
     ["role", zod.refine(Boolean).superRefine(() => undefined)],
     ["role", z3.object({ role: z3.string().nullish() }).refine(Boolean)],
-    ["role", v.pipe(valibot, v.check(() => true))],
+    [
+      "role",
+      v.pipe(
+        valibot,
+        v.check(() => true),
+      ),
+    ],
     ["role", type({ "role?": "string", other: "string = 'user'" }).narrow(() => true)],
     ["a[].role", z.object({ a: z.array(zod).max(9).optional(), role: user })],
     ["lazy", v.object({ lazy: v.nullish(v.pipe(v.string(), v.trim())), default: valibotUser })],

@@ -71,7 +71,13 @@ describe("a new release", () => {
     [true, z3.object({}).transform(keep)],
     [true, v.pipe(valibot, v.transform(keep))],
     [true, v.pipe(valibot, v.rawTransform(keep))],
-    [true, v.pipe(valibot, v.check(() => true))],
+    [
+      true,
+      v.pipe(
+        valibot,
+        v.check(() => true),
+      ),
+    ],
     [true, ark.pipe(keep)],
     [true, { "~standard": { version: 1, validate: (value) => ({ value }) } }],
   ])("changes a schema's hash only if it has a function: %s (%#)", (hasFunction, schema) => {

@@ -7,7 +7,7 @@ import type { SharedStore } from "./shared-store.ts";
 interface Bundle {
   readonly store: OpenedStore;
   application: Application;
-  /** The number of edits when its code was last known to be current, or null once it is replaced. */
+  /** The number of edits when its code was last known to be current; null once replaced. */
   edits: number | null;
 }
 
