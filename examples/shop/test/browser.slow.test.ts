@@ -243,8 +243,18 @@ test("takes orders and photos in a browser, and only its own page stops and star
   await page.fill("#order [name=quantity]", "1");
   await click("Place order");
   await waitForMessage("#order", "is placed.");
-  await upload(await takePhoto(page, "tea"));
-  await page.locator('progress[value^="0."]').first().waitFor();
+  // On a busy machine, a whole copy can fall between two polls of the page, so repeat the upload.
+  const partialBar = page
+    .locator('progress[value^="0."]')
+    .first()
+    .waitFor()
+    .then(() => true);
+  for (let isSeen = false; !isSeen;) {
+    await page.evaluate(`document.querySelector("#product-tea .message").replaceChildren()`);
+    await upload(await takePhoto(page, "tea"));
+    const saved = waitForMessage("#product-tea", "The photo is on at least two nodes.");
+    isSeen = await Promise.race([partialBar, saved.then(() => false)]);
+  }
   await page.locator('progress[value="1"]').first().waitFor();
   await screenshot("demo");
   await page.uncheck("#keep-ordering");

@@ -20,11 +20,13 @@ const scratch = createSuiteDirectory();
 
 const locate = (name: string): string => join(locatePackage(repositoryRoot, name), "dist/index.js");
 
-/** Bundles the built `common` and `system`, and loads that bundle. */
+/** Bundles `common` and `system`, and loads that bundle. */
 async function loadCopy(): Promise<Copy> {
   const outDir = mkdtempSync(join(scratch, "copy-"));
   const source = join(outDir, "source.mjs");
-  const files = ["common", "system"].map((name) => JSON.stringify(locate(name)));
+  const files = ["common", "system"].map((name) =>
+    JSON.stringify(join(locatePackage(repositoryRoot, name), "src/index.ts")),
+  );
   writeFileSync(source, files.map((file) => `export * from ${file};`).join("\n"));
   return import(pathToFileURL(await bundleProgram(source, outDir)).href);
 }
@@ -96,6 +98,7 @@ it("finds the hand-over that another copy has declared", () => {
 
 /** The module variables that each copy has for itself, and why that is harmless. */
 const separateState = {
+  "common: anObject": "Only the census of the same copy compares it.",
   "common: baselines": "Each copy refreshes them before it protects a handler.",
   "common: canReadStores": "Each copy finds the same answer.",
   "common: checked": "It lasts for one synchronous batch of the same copy.",
@@ -106,6 +109,7 @@ const separateState = {
   "common: listenersBySignal": "Each copy adds and removes its own event listener.",
   "common: running": "Only the promise hook of the same copy reads it.",
   "common: script": "It is constant.",
+  "common: typesByStringTag": "It is constant.",
   "common: unchecked": "The copy that protects a handler also restores the built-in objects.",
   "dashboard: pages": "The build replaces this cache with its content.",
   "dashboard: root": "It is constant.",

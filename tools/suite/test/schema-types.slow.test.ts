@@ -9,6 +9,8 @@ it("infers the inputs of Zod, Valibot and ArkType with TypeScript 6", { timeout:
   );
   const program = ts.createProgram(paths, {
     strict: true,
+    allowImportingTsExtensions: true,
+    noEmit: true,
     module: ts.ModuleKind.NodeNext,
     types: ["node"],
   });
