@@ -27,7 +27,7 @@ import type {
 import { anchorPath } from "@octopii/system";
 import { copyMetadata } from "../network/copy-metadata.ts";
 import { loadLane } from "../network/load-lane.ts";
-import type { ClientLane, ClientTransferOptions, WithMember } from "../types/client-lane.ts";
+import type { ClientLane, ClientTransferOptions } from "../types/client-lane.ts";
 import type { CoreError } from "../types/errors.ts";
 import type { ClientContext } from "./client-context.ts";
 import { LaneConnections } from "./lane-connections.ts";
@@ -136,7 +136,7 @@ export class ClientTransfers {
       connection: Connection,
       laneOptions: Omit<Options, "connectTimeoutMs">,
     ) => Promise<Result>,
-  ): Promise<WithMember<Result>> {
+  ): Promise<Result & { readonly member: NodeId }> {
     checkArgument(caller, "member", member, aMember);
     checkArgument(caller, "options", options, anObject);
     const { connectTimeoutMs = this.#context.requestTimeoutMs, ...laneOptions } =

@@ -15,7 +15,7 @@ export interface ClientTransferOptions {
 }
 
 /** The result of a transfer, and the ID of the member on its other side. */
-export type WithMember<Result> = Result & { readonly member: NodeId };
+type WithMember<Result> = Result & { readonly member: NodeId };
 
 /**
  * Bulk transfer between a client and the members that set `allowLaneClients`.
