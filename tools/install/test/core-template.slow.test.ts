@@ -65,6 +65,7 @@ it("runs under octopii dev, and has the starter's deployment files", async () =>
   const args = readScript(cwd, "dev");
   // pnpm sets NODE_PATH, through which the project would find this repository's tsx.
   const env = { ...process.env, NODE_ENV: undefined, NODE_PATH: undefined };
+  // The program uses `any`, because the type of the response is not what this test checks.
   const interceptor = `export const intercept = (request: Request, response: any) =>
       request.url === "/tea" && Boolean(response.writeHead(418).end());`;
   writeFileSync(join(cwd, "intercept.ts"), interceptor);

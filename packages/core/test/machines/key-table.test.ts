@@ -17,7 +17,7 @@ const toRecord = (key: number, expiresAt: number) =>
     new Uint8Array(key % 9),
   );
 
-it("hides expired keys at once, and deletes only as many as it is told", () => {
+it("hides expired keys at once, and deletes at most maxKeys in each call", () => {
   const table = new KeyTable();
   for (let key = 0; key < 1_000; key++) table.set(toRecord(key, 5_000));
   table.expire(10_000);

@@ -59,8 +59,9 @@ export class KeyTable implements IdempotencyKeys {
 
   set({ hash, record }: KeyedRecord): void {
     const end = getBucketEnd(record);
-    // A new key must not look expired, although an operator has set the cluster's time back.
-    // Otherwise, two deletions for each key keep the memory bounded at any rate of commands.
+    // After an operator has set the cluster's time back, a new key can fall into an expired bucket,
+    // where `get` would hide it. All expired buckets are then deleted first. In any other case,
+    // deleting two keys for each new one keeps the memory bounded at any rate of commands.
     this.deleteExpired(this.#expired.has(end) ? Number.POSITIVE_INFINITY : 2);
     const replaced = this.get(hash);
     if (replaced !== undefined) this.#addBytes(replaced, -getRecordCost(replaced));
@@ -105,8 +106,10 @@ export class KeyTable implements IdempotencyKeys {
   }
 
   dropResults(): void {
+    // An expired record still holds its result, which a purge must erase too.
     this.deleteExpired(Number.POSITIVE_INFINITY);
-    // This blocks every node at once, and the purge of each node repeats it, so avoid lookups.
+    // This blocks every node at once, and the purge of each node repeats it. It therefore iterates
+    // over the records instead of looking each one up.
     this.#records.forEach((record, hash) => {
       const dropped = dropOutcome(record);
       if (dropped.length === record.length) return;
