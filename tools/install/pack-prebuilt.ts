@@ -16,14 +16,12 @@ export async function packPrebuilt(destination: string): Promise<string> {
   const cwd = staging.path;
   stageAll(cwd);
   copyFileSync(join(repositoryRoot, "LICENSE"), join(cwd, "LICENSE"));
-  // Changesets does not version the root.
-  const { version } = readJson<Manifest>(join(repositoryRoot, "packages/core/package.json"));
   const root = readJson<Manifest>(join(repositoryRoot, "package.json"));
-  const manifest = { ...root, version, scripts: undefined, devEngines: undefined };
+  const manifest = { ...root, scripts: undefined, devEngines: undefined };
   writeFileSync(join(cwd, "package.json"), JSON.stringify(manifest, null, 2));
   mkdirSync(destination, { recursive: true });
   await runStep({ cwd }, "npm", "pack", "--pack-destination", destination);
-  return join(destination, `${root.name}-${version}.tgz`);
+  return join(destination, `${root.name}-${root.version}.tgz`);
 }
 
 if (import.meta.main) {

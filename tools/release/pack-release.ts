@@ -12,9 +12,14 @@ import { repositoryUrlVariable } from "./repository-url.ts";
 import { readGitHead, stagingFolder } from "./stage-package.ts";
 import type { Tarball } from "./upload.ts";
 
+/** Whether the repository in `cwd` has changes that no version includes yet. */
+export function hasChangesets(cwd: string): boolean {
+  return readdirSync(join(cwd, ".changeset")).some((file) => file.endsWith(".md"));
+}
+
 /** Rejects unless the files in `cwd` are those of the version's tag, to which the READMEs link. */
 export async function checkReleaseCommit(cwd: string): Promise<void> {
-  if (readdirSync(join(cwd, ".changeset")).some((file) => file.endsWith(".md")))
+  if (hasChangesets(cwd))
     throw new Error('A changeset is pending. Run "pnpm release:version", and commit the result.');
   const changes = await runStep({ cwd }, "git", "status", "--porcelain");
   if (changes !== "") throw new Error(`Commit or remove these changes first:\n${changes}`);

@@ -1,8 +1,12 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { isDocument, listFiles, readText } from "../shared/files.ts";
+import { repositoryRoot } from "../shared/root.ts";
+
 /** Each note and its replacement. A space in a pattern also matches a line break. */
 const notes: readonly (readonly [RegExp, string])[] = [
   // A package's README already shows `npm install`, and the linked page installs from the source.
   [/\[Not on npm yet\]\(\S+\)\. /, ""],
-  [/are not on npm yet, so \[install them from the source\]/, "are on npm; see [Install]"],
   [/use yet, is not on npm, and/, "use yet, and"],
   [
     /To \[install the packages\]/,
@@ -21,7 +25,7 @@ const notes: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * Rewrites a page's note that the packages are not on npm, for the first release.
+ * Rewrites a page's note that the packages are not on npm, which is false once they are.
  * @throws if the page has a note with another wording.
  */
 export function removeUnpublishedNote(path: string, page: string): string {
@@ -31,4 +35,13 @@ export function removeUnpublishedNote(path: string, page: string): string {
   if (/not (yet )?(on|published to) npm/i.test(text.replace(/\s+/g, " ")))
     throw new Error(`${path} says that a package is not on npm. Use the wording of other pages.`);
   return text;
+}
+
+if (import.meta.main) {
+  for (const path of listFiles(repositoryRoot, ".", isDocument)) {
+    const page = readText(path);
+    const updated = removeUnpublishedNote(path, page);
+    if (updated !== page) writeFileSync(join(repositoryRoot, path), updated);
+  }
+  console.log('The notes are removed. Run "pnpm format", and commit the changes.');
 }

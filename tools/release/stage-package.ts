@@ -5,6 +5,7 @@ import { findReachableFiles } from "../lint/tarball-contents.ts";
 import { readText } from "../shared/files.ts";
 import { repositoryRoot } from "../shared/root.ts";
 import { type Manifest, sourceCondition, type WorkspacePackage } from "../shared/workspace.ts";
+import { removeUnpublishedNote } from "./remove-unpublished-note.ts";
 
 /** The folder of a package that pnpm packs: its `publishConfig.directory`. */
 export const stagingFolder = ".cache/package";
@@ -15,7 +16,7 @@ const codeOrLink = /(`+)[\s\S]*?\1|!?\[([^\]]*)\]\((?![a-z]+:)([^)#\s]+)(#[^)]*)
 /**
  * Writes the files that users install to `target`: the build without its source maps and internal
  * declarations, and the README.
- * @param repositoryUrl - The README links to the version's tag there. Without it, as in
+ * @param repositoryUrl - For npm: the README links to the version's tag there. Without it, as in
  *   `install-into`, the package includes the pages that the README links to.
  */
 export function stagePackage(
@@ -40,7 +41,8 @@ export function stagePackage(
     for (const [source, path] of pages) write(path, rewriteLinks(source, path, pages));
   } else {
     const tag = `v${manifest.version}`;
-    write("README.md", linkToRepository(readText(readme), packagePath, repositoryUrl, tag));
+    const page = removeUnpublishedNote(readme, readText(readme));
+    write("README.md", linkToRepository(page, packagePath, repositoryUrl, tag));
   }
   const fields = {
     files: ["dist", "docs"],

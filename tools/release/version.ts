@@ -1,28 +1,22 @@
-/** `pnpm release:version`: turns the changesets into a version and changelogs. */
+/** `pnpm release:version`: turns the changesets into one version for all packages. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseCommandLine } from "../shared/command-line.ts";
-import { isDocument, listFiles, readText } from "../shared/files.ts";
 import { repositoryRoot } from "../shared/root.ts";
-import { runStep, scriptCommand } from "../shared/run.ts";
+import { runStep } from "../shared/run.ts";
 import { type Manifest, readJson } from "../shared/workspace.ts";
-import { removeUnpublishedNote } from "./remove-unpublished-note.ts";
+import { hasChangesets } from "./pack-release.ts";
 
 parseCommandLine(
   `Usage: pnpm release:version
 
-Turns the changesets into a version and changelogs, and removes the notes that the packages are
-unpublished. Commits nothing.`,
+Turns the pending changesets, if there are any, into one version for all packages. Commits nothing.`,
   {},
 );
 
-for (const path of listFiles(repositoryRoot, ".", isDocument)) {
-  const page = readText(path);
-  const updated = removeUnpublishedNote(path, page);
-  if (updated !== page) writeFileSync(join(repositoryRoot, path), updated);
-}
-await runStep({}, "changeset", "version");
-const [node, format] = scriptCommand("tools/lint/format-markdown.ts");
-await runStep({}, node, ...format);
+if (hasChangesets(repositoryRoot)) await runStep({}, "changeset", "version");
 const { version } = readJson<Manifest>(join(repositoryRoot, "packages/core/package.json"));
+// A git URL and the prebuilt tarball install the root as a package, but Changesets skips the root.
+const root = join(repositoryRoot, "package.json");
+writeFileSync(root, `${JSON.stringify({ ...readJson<Manifest>(root), version }, null, 2)}\n`);
 console.log(`The version is ${version}. Commit the changes, and tag that commit v${version}.`);
