@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { ChunkReader, writeU32 } from "@octopii/common";
 import { type CoreError, keyValueStore } from "@octopii/core";
@@ -34,6 +35,18 @@ it("names the release for a newer section of a snapshot", async () => {
   }
   const restore = () => new AddressBook([]).restore(new ChunkReader(readNewer()));
   await expectNewer(replay({ createStateMachine: () => ({ ...keyValueStore(), restore }) }));
+});
+
+it("names the release for a snapshot with a newer configuration", async () => {
+  const { destination, replay } = await start({}, { size: 1 });
+  const configurationOffset = 40;
+  for (const name of destination.find("/parts/").filter((one) => /\.\d+$/.test(one))) {
+    const bytes = destination.objects.get(name) as Uint8Array;
+    const end = configurationOffset + Buffer.from(bytes).readUInt32LE(12);
+    bytes[configurationOffset] = 99;
+    bytes.set(createHash("sha256").update(bytes.subarray(0, end)).digest(), end);
+  }
+  await expectNewer(replay());
 });
 
 it("names the release if an entry raises the cluster's version beyond this release's", async () => {
