@@ -2,15 +2,25 @@ import type { Format } from "./fixture.ts";
 import { certificates } from "./formats/certificates.ts";
 import { orderedSessions, rareEntries } from "./formats/cluster-version-2.ts";
 import {
+  declaredKinds,
+  packedFiles,
+  rareFileEntries,
+  tableWithUploads,
+  unusedUploads,
+} from "./formats/cluster-version-3.ts";
+import {
   coreClient,
   coreFiles,
   coreLiveQuery,
+  coreValues,
   laneFetch,
   laneTransfer,
   rpcCalls,
   storeClient,
+  storeClientValues,
 } from "./formats/conversations.ts";
 import { coreDirectories } from "./formats/core-directories.ts";
+import { liveValues } from "./formats/live-values.ts";
 import { memberList } from "./formats/member-list.ts";
 import { memberMessages } from "./formats/member-messages.ts";
 import {
@@ -32,6 +42,7 @@ import {
   storeBackup,
   storeDirectory,
 } from "./formats/store-directories.ts";
+import { lmdbValues, storeExport, storeValues } from "./formats/store-values.ts";
 import { transportFrames } from "./formats/transport-frames.ts";
 import { typedMachine } from "./formats/typed-machine.ts";
 import { wal, walAcks, walDeletedTopics } from "./formats/wal.ts";
@@ -41,22 +52,31 @@ const storedFormats: Readonly<Record<string, Format>> = {
   certificates,
   "continuous-backup": continuousBackup,
   "core-directories": coreDirectories,
+  "declared-kinds": declaredKinds,
   "hand-written-node": defineNode(handWrittenTable),
   "hand-written-node-with-directory": defineBackedUpNode(handWrittenTable, "directory"),
   "lmdb-directory": lmdbDirectory,
+  "lmdb-values": lmdbValues,
   "node-with-files": defineNode(tableWithFiles),
   "node-with-files-and-bucket": defineBackedUpNode(tableWithFiles, "bucket"),
   "node-with-files-and-directory": defineBackedUpNode(tableWithFiles, "directory"),
+  "node-with-uploads": defineNode(tableWithUploads),
+  "node-with-uploads-and-bucket": defineBackedUpNode(tableWithUploads, "bucket"),
   "ordered-sessions": orderedSessions,
+  "packed-files": packedFiles,
   "partial-file": partialFile,
   "raft-server": raftServer,
   "rare-entries": rareEntries,
+  "rare-file-entries": rareFileEntries,
   "session-limits": sessionLimits,
   "store-backup": storeBackup,
   "store-catalog": storeCatalog,
   "store-directory": storeDirectory,
+  "store-export": storeExport,
+  "store-values": storeValues,
   "typed-node": defineNode(typedTable),
   "typed-node-with-bucket": defineBackedUpNode(typedTable, "bucket"),
+  "unused-uploads": unusedUploads,
   "upgraded-node": upgradedNode,
   wal,
   "wal-acks": walAcks,
@@ -68,13 +88,16 @@ export const wireFormats: Readonly<Record<string, Format>> = {
   "core-client": coreClient,
   "core-files": coreFiles,
   "core-live-query": coreLiveQuery,
+  "core-values": coreValues,
   "lane-fetch": laneFetch,
   "lane-transfer": laneTransfer,
+  "live-values": liveValues,
   "member-list": memberList,
   "member-messages": memberMessages,
   "raft-messages": raftMessages,
   "rpc-calls": rpcCalls,
   "store-client": storeClient,
+  "store-client-values": storeClientValues,
   "transport-frames": transportFrames,
   "typed-machine": typedMachine,
 };

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { decodeText, encodeText, type Format, packMessages, unpackMessages } from "./fixture.ts";
+import { assertSame } from "./new-values.ts";
 
 /** One value and its encoding. */
 export interface Sample {
@@ -17,7 +18,7 @@ export function createSample<T>(
   return {
     encode: () => codec.encode(value),
     verify(bytes) {
-      assert.deepEqual(codec.decode(bytes), value);
+      assertSame(codec.decode(bytes), value);
       assert.deepEqual(new Uint8Array(codec.encode(value)), bytes);
     },
   };

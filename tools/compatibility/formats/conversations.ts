@@ -29,6 +29,7 @@ import type { SimulatedProcess } from "../../../packages/testkit/testing/src/ind
 import { defineConversation } from "../conversation.ts";
 import { decodeText, encodeText, type Format } from "../fixture.ts";
 import { defineLedger, richValue } from "../ledger.ts";
+import { assertSame, newValues } from "../new-values.ts";
 import {
   connect,
   getDependencies,
@@ -39,6 +40,7 @@ import {
   startNode,
 } from "../simulation.ts";
 import { cargo, interruptTransfer, openLane, resumeTransfer } from "./partial-file.ts";
+import { type calendar, startCalendar, verifyEvents, writeEvents } from "./store-values.ts";
 
 const service = defineService("sample", {
   echo: unary<unknown, unknown>(),
@@ -162,6 +164,32 @@ export const coreFiles: Format = defineConversation(async (world, tap) => {
   assert.equal((await files.list({ prefix: "a/" }))[0]?.name, "a/1");
   assert.equal(await text(await files.open("a/1", { start: 1, end: 2 })), "on");
   assert.equal(await files.delete("a/1"), true);
+});
+
+/** Has an upload, and the values of cluster version 3 as an input and as a result. */
+export const coreValues: Format = defineConversation(async (world, tap) => {
+  const mirror = defineStateMachine({
+    name: "mirror",
+    state: {},
+    commands: { echo: (_, value: typeof newValues) => value },
+    queries: {},
+  });
+  const dependencies = { ...getDependencies(spawn(world, 1)), stateMachine: mirror.create() };
+  await createNode(getNodeOptions(1, 1), dependencies).start();
+  const client = connect(world, tap);
+
+  assertSame(await mirror.client(client).echo(newValues), newValues);
+  // The reference depends on a random key, so no later call may contain it.
+  assert.match(await client.files.upload(encodeText("content")), /^octopii-file-[\da-f]{64}$/);
+  assert.deepEqual(await client.purgeUploads(), { deletedCount: 0, youngCount: 1 });
+});
+
+export const storeClientValues: Format = defineConversation(async (world, tap) => {
+  await writeEvents(await startCalendar(spawn(world, 1)));
+  const process = spawn(world, null);
+  const dependencies = { ...getSystem(process), transport: tap(process.transport) };
+  const options = { addresses: ["n1:7000"], name: "calendar" };
+  await verifyEvents(connectStore<typeof calendar>(options, dependencies));
 });
 
 /** Has polls of the position, and both a changed and an unchanged result. */

@@ -19,6 +19,7 @@ import {
 } from "../../../packages/core/src/protocol/envelope.ts";
 import {
   claimsMethod,
+  collectUploadsMethod,
   copyMethod,
   holdMethod,
   holdsAllMethod,
@@ -54,7 +55,12 @@ import {
 } from "../../../packages/raft-server/src/network/peers/handshake.ts";
 import { snapshotProtocol } from "../../../packages/raft-server/src/network/snapshot-transfers.ts";
 import { raftProtocol } from "../../../packages/raft-server/src/network/transport-peer-network.ts";
-import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.ts";
+import {
+  frameFlags,
+  frameTypes,
+  maxStreamWindowBytes,
+  streamWindowBytes,
+} from "../../../packages/rpc/src/frames/frame-format.ts";
 import { rpcStreamCodes, type Service } from "../../../packages/rpc/src/index.ts";
 import { compileService } from "../../../packages/rpc/src/service/compile-service.ts";
 import { encodeText, type Format } from "../fixture.ts";
@@ -170,6 +176,7 @@ export const memberMessages: Format = defineSamples({
   "close codes": createConstants({ tooManyClientsCode, revokedCode, revokedWhileOpenCode }),
   "rpc frame types": createConstants(frameTypes),
   "rpc frame flags": createConstants(frameFlags),
+  "rpc stream windows": createConstants({ streamWindowBytes, maxStreamWindowBytes }),
   "rpc stream codes": createConstants(rpcStreamCodes),
   "hash functions": createConstants({
     word: hashWord(1, 2),
@@ -203,6 +210,18 @@ export const memberMessages: Format = defineSamples({
   ),
   [`${holdMethod.name} response`]: createSample({ bytes: 1, isDurable: true }, holdMethod.response),
   [copyMethod.name]: createSample({ ...file, start: 0, end: 1 }, copyMethod.request),
+  [`${holdMethod.name} response with a backlog`]: createSample(
+    { bytes: 0, isDurable: false, backlogBytes: 9 },
+    holdMethod.response,
+  ),
+  [`${copyMethod.name} in bulk`]: createSample(
+    { ...file, start: 0, end: 1, isBulk: true },
+    copyMethod.request,
+  ),
+  [collectUploadsMethod.name]: createSample(
+    { deletedCount: 1, youngCount: 2 },
+    collectUploadsMethod.response,
+  ),
   [holdsAllMethod.name]: createSample(9, holdsAllMethod.request),
   [claimsMethod.name]: createSample(["0123456789abcdef"], claimsMethod.response),
   "skip entry": createSample(

@@ -25,6 +25,7 @@ import {
   readFixture,
   unpackMessages,
 } from "../fixture.ts";
+import { assertSame, temporalValues } from "../new-values.ts";
 import {
   copyDisk,
   getNodeOptions,
@@ -69,6 +70,7 @@ export const typedTable: Table = {
     tree: new Map(Array.from({ length: 70 }, (_, at) => [at, -1 - at])),
     dates: [new Date(1_700_000_000_000), new Date(1_700_000_000_123)],
     bytes: Uint8Array.of(0, 255),
+    times: temporalValues,
   },
   put: (node, key, value) => definition.client(node).put({ key, value }),
   list: (node) => definition.client(node).list(),
@@ -166,10 +168,10 @@ export function listRecordedRows(table: Table, files: Files): Rows {
 /** Compares the rows, adds one, and compares them again after a power failure. */
 async function verifyNode(table: Table, process: SimulatedProcess, rows: Rows): Promise<void> {
   const node = await startTable(table, process);
-  assert.deepEqual(await table.list(node), rows);
+  assertSame(await table.list(node), rows);
   await table.put(node, "new", 1);
   const restarted = await startTable(table, process.restart());
-  assert.deepEqual(await table.list(restarted), [...rows, ["new", 1]]);
+  assertSame(await table.list(restarted), [...rows, ["new", 1]]);
   await restarted.close();
 }
 

@@ -10,6 +10,7 @@ import {
   createStoreNode,
   memoryEngine,
   restoreNode,
+  type StoreDefinition,
   type StoreNode,
 } from "../../../packages/extensions/store/src/index.ts";
 import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.ts";
@@ -196,9 +197,10 @@ export const continuousBackup: Format = {
 };
 
 /** LMDB needs a real directory. Returns the files that the node leaves in it. */
-async function useLmdb(
+export async function useLmdb<Definition extends StoreDefinition>(
+  definition: Definition,
   files: Files,
-  use: (node: Ledger, restores: number) => Promise<void>,
+  use: (node: StoreNode<Definition>, restores: number) => Promise<void>,
 ): Promise<Files> {
   const directory = mkdtempSync(join(tmpdir(), "octopii-fixture-"));
   try {
@@ -212,7 +214,7 @@ async function useLmdb(
     };
     const clock = { ...systemClock, wallTime: () => Date.UTC(2026, 0, 1) };
     const node = createStoreNode(
-      idleLedger,
+      definition,
       { ...options, directory, engine, minFreeBytes: 0 },
       { transport: createRealTimeTransport(), clock },
     );
@@ -230,13 +232,13 @@ async function useLmdb(
 
 /** The directory of a node that was closed. */
 export const lmdbDirectory: Format = {
-  record: () => useLmdb(new Map(), writeRows),
+  record: () => useLmdb(idleLedger, new Map(), writeRows),
   async verify(files) {
-    const written = await useLmdb(files, async (node, restores) => {
+    const written = await useLmdb(idleLedger, files, async (node, restores) => {
       assert.equal(restores, 0, "The node rebuilt the database instead of reading it.");
       await verifyRows(node);
       await addRow(node);
     });
-    await useLmdb(written, verifyAddedRow);
+    await useLmdb(idleLedger, written, verifyAddedRow);
   },
 };
