@@ -16,7 +16,9 @@ it("raises all packages by one minor version, and leaves the one changelog", asy
   // rpc has a peer dependency on this package, which must not cause a major release.
   const changeset = '---\n"@octopii/transport-tcp": minor\n---\n\nA change.\n';
   writeFileSync(join(root, ".changeset/change.md"), changeset);
-  const [major, minor] = readJson<{ version: string }>(join(root, "package.json")).version.split(".");
+  const [major, minor] = readJson<{ version: string }>(join(root, "package.json")).version.split(
+    ".",
+  );
 
   await runStep({ cwd: root }, "changeset", "version");
   const versions = listPackages(root).map(({ manifest }) => manifest.version);
