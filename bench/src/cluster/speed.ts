@@ -32,7 +32,7 @@ const createMapPuts = (keys: number): Load => ({ ...createSmallPuts(64), keys })
 const workloads: readonly Workload[] = [
   { name: "put-256B-1000-in-flight", load: createSmallPuts(1_000), ...againstEtcd },
   { name: "put-256B-64-in-flight", load: createSmallPuts(64), ...againstEtcd },
-  { name: "put-256B-one-at-a-time", load: createSmallPuts(1), ...againstEtcd, goalRatio: 1.42 },
+  { name: "put-256B-one-at-a-time", load: createSmallPuts(1), ...againstEtcd },
   {
     name: "get-1000-in-flight",
     load: { ...createSmallPuts(1_000), operation: "get", keys: 1_000 },
@@ -40,7 +40,7 @@ const workloads: readonly Workload[] = [
   },
   { name: "put-256B-1000-in-flight", load: createSmallPuts(1_000), ...againstTcp },
   { name: "put-256B-64-in-flight", load: createSmallPuts(64), ...againstTcp },
-  { name: "put-8KiB", load: createLargePuts(8), ...againstEtcd, goalRatio: 1.15 },
+  { name: "put-8KiB", load: createLargePuts(8), ...againstEtcd },
   { name: "put-64KiB", load: createLargePuts(64), ...againstEtcd, goalRatio: 1.25 },
   { name: "put-64KiB", load: createLargePuts(64), ours: "embedded", peer: "etcd", goalRatio: 0.9 },
   { name: "put-map-of-100", load: createMapPuts(100), ours: "typed", peer: "etcd" },

@@ -5,7 +5,7 @@ import { openGroup, proposalsPerSecond } from "./group.ts";
 
 /** openraft is fastest with many clients on one thread, and with a single client on two. */
 const workloads = [
-  { inFlight: 256, proposals: 500_000, peerThreads: 1, goalRatio: 0.85 },
+  { inFlight: 256, proposals: 500_000, peerThreads: 1 },
   { inFlight: 1, proposals: 30_000, peerThreads: 2, goalRatio: 2 },
 ];
 

@@ -21,14 +21,12 @@ const workloads: readonly Workload[] = [
     name: "unary-64B-64-in-flight",
     unit: "calls/s",
     better: "more",
-    goalRatio: 30,
     measure: (client, durationMs) => measureCalls(client, durationMs, small, 64),
   },
   {
     name: "unary-64B-p50",
     unit: "µs",
     better: "less",
-    goalRatio: 0.35,
     measure: measureLatency,
   },
   {

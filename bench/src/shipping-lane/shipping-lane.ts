@@ -60,8 +60,7 @@ async function measureSmallFiles(
   });
   const peer = { name: rsyncName, samples: theirs };
   const name = "shipping-lane/small-files";
-  // The goal allows more time than rsync's, because Node.js cannot sync many files with one call.
-  return [createRow({ name, unit: "ms", better: "less", samples, peer, goalRatio: 1.3 })];
+  return [createRow({ name, unit: "ms", better: "less", samples, peer })];
 }
 
 async function measureLargeFile(

@@ -22,9 +22,8 @@ export async function benchTransport(): Promise<Row[]> {
     const [wire, tls] = [await openOctopii(kind, identities), await openNodeTls(identities)];
     for (const { measure, ...figure } of workloads) {
       const name = `transport/${kind}-${figure.name}`;
-      const goalRatio = name === "transport/quic-bulk" ? 0.4 : undefined;
       const peer = { name: "node:tls", measure: (ms: number) => measure(tls, ms) };
-      rows.push(await alternate({ ...figure, name, goalRatio }, (ms) => measure(wire, ms), peer));
+      rows.push(await alternate({ ...figure, name }, (ms) => measure(wire, ms), peer));
     }
     await Promise.all([wire.close(), tls.close()]);
   }

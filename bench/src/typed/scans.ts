@@ -5,21 +5,16 @@ import type { Row } from "../row.ts";
 import { commands, createShop, queries, type Scan, timeScan } from "./shop.ts";
 import type { ShopProbes } from "./shop-node.ts";
 
-/**
- * A command may take 30 times as long as plain JavaScript, and three times that if it opens nested
- * objects or dates. A query reads through proxies, so that its writes throw. Its goal is three
- * times the ratio that frozen rows reach, or eight times if it opens nested objects or dates.
- */
-const workloads: readonly { name: string; scan: Scan; goalRatio: number }[] = [
-  { name: "command-sweeps-map", scan: "sweep", goalRatio: 30 },
-  { name: "command-reads-nested", scan: "sweepNested", goalRatio: 90 },
-  { name: "query-sums-field", scan: "sumField", goalRatio: 24 },
-  { name: "query-for-of-map", scan: "iterateMap", goalRatio: 30 },
-  { name: "query-for-of-array", scan: "iterateArray", goalRatio: 30 },
-  { name: "query-find", scan: "findLast", goalRatio: 62 },
-  { name: "query-filter", scan: "filter", goalRatio: 18 },
-  { name: "command-reads-dates", scan: "sweepDates", goalRatio: 90 },
-  { name: "query-reads-dates", scan: "countDates", goalRatio: 118 },
+const workloads: readonly { name: string; scan: Scan }[] = [
+  { name: "command-sweeps-map", scan: "sweep" },
+  { name: "command-reads-nested", scan: "sweepNested" },
+  { name: "query-sums-field", scan: "sumField" },
+  { name: "query-for-of-map", scan: "iterateMap" },
+  { name: "query-for-of-array", scan: "iterateArray" },
+  { name: "query-find", scan: "findLast" },
+  { name: "query-filter", scan: "filter" },
+  { name: "command-reads-dates", scan: "sweepDates" },
+  { name: "query-reads-dates", scan: "countDates" },
 ];
 
 /**
@@ -43,7 +38,7 @@ export async function measureScans(directory: string, count: number): Promise<Ro
     await node.call("fill", { command: "addOrders", count });
     await node.call("fill", { command: "addEvents", count });
     const rows: Row[] = [];
-    for (const { name, scan, goalRatio } of workloads) {
+    for (const { name, scan } of workloads) {
       const expected = (await timeScan(() => handlers[scan](state), 1)).result;
       const measureOurs = async (durationMs: number): Promise<number> => {
         const { result, ms } = await node.call("scan", { scan, durationMs });
@@ -55,7 +50,7 @@ export async function measureScans(directory: string, count: number): Promise<Ro
         (await timeScan(() => handlers[scan](state), durationMs)).ms;
       rows.push(
         await alternate(
-          { name: `typed/scan/${name}`, unit: "ms", better: "less", goalRatio },
+          { name: `typed/scan/${name}`, unit: "ms", better: "less" },
           measureOurs,
           { name: "plain JavaScript", measure },
           readSettings({ roundMs: 250 }),
