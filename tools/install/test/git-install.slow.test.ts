@@ -55,7 +55,7 @@ it.for(Object.entries(sources))(
     const install = (...specs: string[]) =>
       runStep(context, "npm", "install", "--no-audit", option, ...specs);
 
-    expect(blocks.some((block) => block.code.startsWith("npm install git+URL"))).toBe(true);
+    expect(blocks.some((block) => /^npm install git\+URL/m.test(block.code))).toBe(true);
     await install(spec);
     // A later install must keep the links to the packages.
     const added = resolveThirdParty({ "@types/node": "catalog:", "@trpc/server": "catalog:" });
