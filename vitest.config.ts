@@ -51,6 +51,9 @@ function createProject(name: string, isolate: boolean, include: string[], except
     include,
     exclude: [...exclude, ...except],
     pool: "forks",
+    // Vite's module runner reads each imported name through a getter, which slows the simulated
+    // clusters by a sixth. Node.js runs the source as it is, so only mocks need that runner.
+    experimental: { viteModuleRunner: isolate, nodeLoader: false },
     setupFiles: [
       "./tools/suite/hide-node-logs.ts",
       "./tools/suite/seed-properties.ts",

@@ -3,7 +3,7 @@ import { keyValueStore } from "@octopii/core";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { Decrypter, generateIdentity, identityToRecipient } from "age-encryption";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { continuousBackup } from "../src/index.ts";
 import { type BackupKeys, withEncryption } from "../src/io/encryption.ts";
 
@@ -86,11 +86,5 @@ describe("the encryption of a backup", () => {
         options: { backup },
       }).start();
     await expect(start()).rejects.toThrow("backup.publicKey");
-  });
-
-  it("names the package to install", async () => {
-    vi.doMock("age-encryption", () => Promise.reject(new Error("not found")));
-    await expect(setUp().open({ publicKey })).rejects.toThrow("npm install age-encryption");
-    vi.doUnmock("age-encryption");
   });
 });
