@@ -203,6 +203,44 @@ it("saves the files of entries that a leader's snapshot replaces before they app
   expect(findOnDisk(behind.id, "/data/blobs")).toContain(0);
 });
 
+it("saves the files that follow a snapshot if a second one arrives during its restore", async () => {
+  const restoring = Promise.withResolvers<void>();
+  let restores = 0;
+  const cluster = await setUp({}, () => ({
+    apply: (command) => command,
+    query: (request) => request,
+    snapshot: () => [],
+    restore: () => (restores++, restoring.promise),
+  }));
+  const { run, world, leader, follower, findOnDisk } = cluster;
+  const [first, behind] = [leader(), follower()];
+  const admin = cluster.connect("admin", first.id);
+  async function missSnapshot(): Promise<void> {
+    const before = behind.status().snapshotIndex;
+    world.network.isolate(`n${behind.id}`);
+    await world.runFor(3_000);
+    await run(first.propose(new Uint8Array(1)));
+    // The leader refuses until a follower that it was catching up has stalled.
+    const purge = () => admin.purgeLogAt(`n${first.id}:7000`);
+    await run(purge().catch(purge).catch(purge));
+    world.network.heal();
+    await world.runUntil(() => behind.status().snapshotIndex > before);
+  }
+  await missSnapshot();
+  await world.runFor(3_000);
+  await run(first.files.put("0", getContent(0)));
+  await world.runFor(200);
+  expect([findOnDisk(behind.id, "/data/log"), findOnDisk(behind.id, "/data/blobs")]).toEqual([
+    [0],
+    [],
+  ]);
+  await missSnapshot();
+  expect([restores, findOnDisk(behind.id, "/data/blobs")]).toEqual([1, [0]]);
+  restoring.resolve();
+  await cluster.settle();
+  await cluster.expectFiles(behind.id, [0]);
+});
+
 it("counts the files in its log as present in a forced recovery", async () => {
   const cluster = await setUp();
   const { run, leader, crash, getOptions, getProcess, breakCopies } = cluster;
