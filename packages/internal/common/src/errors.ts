@@ -70,6 +70,17 @@ export function findPermissionRemedy(error: unknown): string | undefined {
  * described by its fields, on one line.
  */
 export function getErrorMessage(error: unknown): string {
+  try {
+    return readMessage(error);
+  } catch {
+    // A getter, a proxy or `toString` has thrown. Callers are already handling a failure.
+    return unreadableMessage;
+  }
+}
+
+const unreadableMessage = "The thrown value cannot be converted to a string.";
+
+function readMessage(error: unknown): string {
   if (error instanceof Error) return error.message;
   if (!isObject(error)) return String(error);
   // The other fields of an error from a library can hold a request with its credentials.
@@ -81,13 +92,32 @@ export function getErrorMessage(error: unknown): string {
 
 const maxFieldsChars = 1_000;
 
-/** The text may reach a remote caller, so it omits deeper objects, and the stacks of errors. */
+/** A string as `inspect` prints it. The limit on the text may have cut its end. */
+const quoted = /'(?:[^'\\]|\\.?)*(?:'|$)|"(?:[^"\\]|\\.?)*(?:"|$)|`(?:[^`\\]|\\.?)*(?:`|$)/.source;
+const secretName = /(?:auth|cookie|credential|jwt|key|pass|pwd|secret|session|signature|token)/
+  .source;
+/** A field or a map's entry with such a name, whose value is a string, an array or an object. */
+const secretField = new RegExp(
+  `(${secretName}[\\w-]*'?(?::| =>) )(?:${quoted}|[[{] (?:${quoted}|[^'"\`])*?(?: [\\]}]|$))`,
+  "gi",
+);
+
+/**
+ * The text may reach a remote caller, so it omits deeper objects, the stacks of errors, fields that
+ * are named like credentials, and the user and the query of a URL.
+ */
 function describeFields(value: object): string {
   const limits = { depth: 1, maxArrayLength: 8, maxStringLength: 200 };
   const text = inspect(value, { ...limits, breakLength: Infinity })
     .replace(/\n +at .*/g, "")
     .replace(/\n */g, " ");
-  return text.length > maxFieldsChars ? `${text.slice(0, maxFieldsChars).toWellFormed()}…` : text;
+  const shown = text
+    .slice(0, maxFieldsChars)
+    .toWellFormed()
+    .replace(secretField, "$1[hidden]")
+    .replace(/(:\/\/)[^\s/'"`]*@/g, "$1")
+    .replace(/(:\/\/[^\s?'"`]*)\?[^\s'"`]*/g, "$1");
+  return text.length > maxFieldsChars ? `${shown}…` : shown;
 }
 
 /** Bounds {@link describeCause}, because a chain of causes can be cyclic. */
@@ -98,6 +128,14 @@ const maxCauses = 8;
  * system error codes such as `ENOSPC`, and omits text that an outer message already contains.
  */
 export function describeCause(error: unknown): string {
+  try {
+    return joinCauses(error);
+  } catch {
+    return unreadableMessage.slice(0, -1);
+  }
+}
+
+function joinCauses(error: unknown): string {
   const parts: string[] = [];
   let current = error;
   for (let count = 0; count < maxCauses && current !== undefined; count++) {

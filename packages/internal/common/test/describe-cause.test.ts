@@ -26,6 +26,11 @@ it.each<[unknown, string]>([
   [{ status: 503, body: { retry: true } }, "{ status: 503, body: { retry: true } }"],
   [{ message: "Declined", headers: { authorization: "secret" } }, "Declined"],
   [{ request: { headers: { authorization: "secret" } } }, "{ request: { headers: [Object] } }"],
+  [{ headers: { Authorization: "Bearer x" } }, "{ headers: { Authorization: [hidden] } }"],
+  [{ "x-api-key": "it's", status: 401 }, "{ 'x-api-key': [hidden], status: 401 }"],
+  [{ auth: { user: "a }", pw: "b" }, id: "7" }, "{ auth: [hidden], id: '7' }"],
+  [new Map([["cookie", ["a", "b"]]]), "Map(1) { 'cookie' => [hidden] }"],
+  [{ url: "https://me:pw@example.com/a?sig=1" }, "{ url: 'https://example.com/a' }"],
   [[{ path: "email" }], "[ { path: 'email' } ]"],
   [{ error: new Error("Inner") }, "{ error: Error: Inner }"],
   [Object.assign(Object.create(null), { id: 1n }), "[Object: null prototype] { id: 1n }"],
@@ -34,6 +39,24 @@ it.each<[unknown, string]>([
   [null, "null"],
 ])("getErrorMessage describes thrown value %#", (thrown, expected) => {
   expect(getErrorMessage(thrown)).toBe(expected);
+});
+
+it("describes a value that throws when it is read", () => {
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  const fail = () => {
+    throw new Error("Unreadable");
+  };
+  const withGetter = Object.defineProperty({}, "message", { get: fail });
+  for (const thrown of [proxy, withGetter, { toString: fail }])
+    for (const describe of [getErrorMessage, describeCause])
+      expect(describe(thrown)).toContain("cannot be converted to a string");
+});
+
+it("getErrorMessage hides a secret that the limit cuts", () => {
+  const fields = Array.from({ length: 4 }, (_, at) => [`field${at}`, "x".repeat(200)]);
+  const thrown = { ...Object.fromEntries(fields), token: "s".repeat(200) };
+  expect(getErrorMessage(thrown)).toMatch(/x', token: \[hidden\]…$/);
 });
 
 it("getErrorMessage shortens a large object", () => {
