@@ -4,7 +4,9 @@ FROM node:26-bookworm-slim AS build
 WORKDIR /source
 COPY . .
 RUN npx -y pnpm@12 install --frozen-lockfile
-RUN npx -y pnpm@12 build --js
+# The build context has no .git, so "octopii --version" knows its commit only from this argument.
+ARG COMMIT
+RUN OCTOPII_BUILD_SOURCE="#$COMMIT" npx -y pnpm@12 build --js
 # The CLI does not install what a backup in S3 and the restore of a large store need.
 RUN npx -y pnpm@12 --filter @octopii/cli add --save-prod @aws-sdk/client-s3@catalog: \
   "@octopii/store-lmdb@workspace:*"

@@ -24,6 +24,8 @@ it("adds the commit to the version of every build but the release", ({ skip }) =
   expect(findBuildVersion(cwd)).toBe(`1.2.3+${git("rev-parse", "HEAD").slice(0, 8)}`);
   git("tag", "--no-sign", "v1.2.3");
   expect(findBuildVersion(cwd)).toBe("1.2.3");
+  git("add", "packages");
+  expect(findBuildVersion(cwd)).toMatch(/^1\.2\.3\+[\da-f]{8}$/);
 
   const copy = createSource(join(cwd, "vendor"));
   expect(findBuildVersion(copy)).toBe("1.2.3+unknown");
