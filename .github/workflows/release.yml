@@ -65,6 +65,7 @@ jobs:
   # publisher on npm names this file and the environment, so do not rename either.
   publish:
     name: Publish to npm
+    if: vars.SKIP_NPM != 'true'
     needs: [ci, pack]
     runs-on: ubuntu-latest
     timeout-minutes: 20
