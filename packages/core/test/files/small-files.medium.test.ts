@@ -205,12 +205,12 @@ it("saves the files of entries that a leader's snapshot replaces before they app
 
 it("saves the files that follow a snapshot if a second one arrives during its restore", async () => {
   const restoring = Promise.withResolvers<void>();
-  let restores = 0;
+  const restore = vi.fn(() => restoring.promise);
   const cluster = await setUp({}, () => ({
     apply: (command) => command,
     query: (request) => request,
     snapshot: () => [],
-    restore: () => (restores++, restoring.promise),
+    restore,
   }));
   const { run, world, leader, follower, findOnDisk } = cluster;
   const [first, behind] = [leader(), follower()];
@@ -235,7 +235,8 @@ it("saves the files that follow a snapshot if a second one arrives during its re
     [],
   ]);
   await missSnapshot();
-  expect([restores, findOnDisk(behind.id, "/data/blobs")]).toEqual([1, [0]]);
+  expect(restore).toHaveBeenCalledOnce();
+  expect(findOnDisk(behind.id, "/data/blobs")).toEqual([0]);
   restoring.resolve();
   await cluster.settle();
   await cluster.expectFiles(behind.id, [0]);
