@@ -66,7 +66,7 @@ it("raises an alarm only while a run that ignores its signal blocks the next", a
     await transferTo(cluster, first);
     await cluster.world.runFor(5_000);
     expect(listAlarms(first)).toEqual(["leaderTaskStuck"]);
-    expect(first.status().alarms[0]?.message).toMatch(/task leader-tasks.medium.test.ts:\d+,/);
+    expect(first.status().alarms[0]?.message).toMatch(/task leader-tasks.medium.test.ts\S*:\d+,/);
   }
   expect(finishers).toHaveLength(1);
   finishers[0]?.();

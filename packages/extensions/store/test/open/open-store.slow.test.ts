@@ -91,8 +91,8 @@ it("logs the harm of a reload, unless the data is large", async () => {
 
 it("follows an undo that reloads no bundle, and then stops restarting", async () => {
   const page = openStore;
-  // A query string makes Vite load a second copy of the module.
-  const path = "../../src/node/open/io/open-store.js?route";
+  // A query string makes Node.js load a second copy of the module.
+  const path = "../../src/node/open/io/open-store.ts?route";
   const route: typeof openStore = (await import(path)).openStore;
   const wrapStateMachine = vi.fn((machine) => machine);
   const load = (open: typeof openStore, word: string) =>
@@ -109,7 +109,7 @@ it("follows an undo that reloads no bundle, and then stops restarting", async ()
 });
 
 it("takes the node back from a stale bundle through a method that was kept", async () => {
-  const path = "../../src/node/open/io/open-store.js?timer";
+  const path = "../../src/node/open/io/open-store.ts?timer";
   const timer: typeof openStore = (await import(path)).openStore;
   await using stale = timer(define("old"), { directory });
   openStore(define("old"), { directory });
