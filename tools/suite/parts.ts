@@ -24,7 +24,15 @@ const testsWithoutQuic = [
 ];
 
 /** The tests of deployments that need neither root nor containers. */
-const deploymentTests = ["chart.long", "rolling-update.long", "starter-deploy.long"];
+const deploymentTests = [
+  "alerts.long",
+  "chart.long",
+  "core-template.long",
+  "prometheus.long",
+  "reload.long",
+  "rolling-update.long",
+  "starter-deploy.long",
+];
 
 const build: Part = { name: "build", command: ["pnpm", "build"] };
 
@@ -81,7 +89,11 @@ function listLongParts(directory: string): Part[] {
     build,
     ...listLongModeParts(directory),
     { ...createVitestPart(directory, "without-quic", testsWithoutQuic), env: withoutQuic },
-    createVitestPart(directory, "frameworks", ["--project=long", "frameworks.long"]),
+    createVitestPart(directory, "frameworks", [
+      "--project=long",
+      "frameworks.long",
+      "runtimes.long",
+    ]),
     createVitestPart(directory, "nextjs", ["--project=long", "nextjs.long"]),
     createVitestPart(directory, "deployments", ["--project=long", ...deploymentTests]),
     createVitestPart(directory, "upgrade", ["--project=long", "compatibility/"]),
