@@ -15,9 +15,8 @@ const minio = findProgram("minio");
 const largeBytes = Number(process.env.FILES_LARGE_MIB ?? 2_048) * 1024 * 1024;
 const smallCount = Number(process.env.FILES_SMALL_COUNT ?? 100_000);
 const smallBytes = 4_096;
-const maxGrowthMb = 100;
-/** The download runs outside a node. The S3 client and the decryption each leave garbage. */
-const maxDownloadGrowthMb = 150;
+/** Ten parts and their encrypted copies take 40 MB, and V8 leaves up to 64 MB of dead buffers. */
+const maxGrowthMb = 150;
 const wait = { timeout: 1_800_000, interval: 500 };
 // Removing several hundred thousand files takes minutes.
 vi.setConfig({ hookTimeout: 900_000 });
@@ -62,8 +61,7 @@ it("keeps a large file and many small ones through a lost leader, a lost disk an
     const seconds = ((performance.now() - startedAt) / 1_000).toFixed(1);
     const growth = (await measure()).map((bytes) => Math.round(bytes / 1e6));
     process.stdout.write(`${title}: ${seconds} s, memory +${growth.join(", +")} MB\n`);
-    const limit = title === "Download from S3" ? maxDownloadGrowthMb : maxGrowthMb;
-    if (expected.count === 1) expect.soft(Math.max(...growth), title).toBeLessThan(limit);
+    if (expected.count === 1) expect.soft(Math.max(...growth), title).toBeLessThan(maxGrowthMb);
   }
   async function start(id: number): Promise<void> {
     const member = await forkMember(real, id, { backup });

@@ -1,5 +1,5 @@
 import { setImmediate } from "node:timers/promises";
-import { concatBytes, getErrorMessage } from "@octopii/common";
+import { concatBytes, freeBytes, getErrorMessage } from "@octopii/common";
 import { configurationError } from "@octopii/core/internal";
 import { isFileList } from "../file-objects.ts";
 import type { BackupDestination } from "../types.ts";
@@ -123,6 +123,10 @@ function streamSlices(bytes: Uint8Array, signal: AbortSignal | undefined) {
   });
 }
 
+/** The library allocates each chunk of its output, and keeps none, so they can be freed. */
 async function readAll(stream: ReadableStream<Uint8Array>): Promise<Uint8Array> {
-  return concatBytes(await Array.fromAsync(stream));
+  const chunks = await Array.fromAsync(stream);
+  const bytes = concatBytes(chunks);
+  for (const chunk of chunks) freeBytes(chunk);
+  return bytes;
 }
