@@ -13,6 +13,8 @@ import { keyValueStore } from "../../src/index.ts";
  */
 const isLong = process.env.OCTOPII_TEST_LONG === "1";
 const shortWrites = 30;
+/** A seed with thousands of writes takes several minutes of a core. */
+const timeout = isLong ? 1_800_000 : 600_000;
 
 interface Sweep {
   /** The percentage of disk operations that fail. As in Octopii, each seed adds up to 5 points. */
@@ -104,7 +106,7 @@ describe.each(sweepsOfShard)(
     const seeds = listSeeds(sweep);
 
     // Faults are disabled during startup, because almost no start would succeed at these rates.
-    it.each(seeds)("loses no acknowledged write, seed %i", { timeout: 600_000 }, async (seed) => {
+    it.each(seeds)("loses no acknowledged write, seed %i", { timeout }, async (seed) => {
       const overrides = {
         snapshotThreshold: 50,
         trailingEntries: 10,
