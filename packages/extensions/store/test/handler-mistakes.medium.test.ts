@@ -137,7 +137,9 @@ it("fails exactly the calls in which a helper creates a promise, and says where"
   for (const call of [commands.edit, commands.refuse, queries.editors, watch]) {
     await expect(run<unknown>(call("guest"))).rejects.toMatchObject({
       code: "OCTOPII_HANDLER_FAILED",
-      message: expect.stringMatching(/at requireAdmin .*handler-mistakes.medium.test.ts\S*:\d+.*pino/),
+      message: expect.stringMatching(
+        /at requireAdmin .*handler-mistakes.medium.test.ts\S*:\d+.*pino/,
+      ),
     });
     await run(commands.edit("admin"));
     expect(await run(queries.editors("admin"))).toEqual(["admin"]);
