@@ -17,6 +17,6 @@ export function findBuildVersion(root: string, source = ""): string {
       : "";
   const isTagged = runGit("tag", "--points-at", "HEAD", "--list", `v${version}`) !== "";
   if (isTagged && runGit("status", "--porcelain", "--untracked-files=no") === "") return version;
-  const commit = runGit("rev-parse", "HEAD") || /#([\da-f]{40})$/.exec(source)?.[1];
+  const commit = runGit("rev-parse", "HEAD") || /#([\da-f]{7,40})$/.exec(source)?.[1];
   return `${version}+${commit?.slice(0, 8) ?? "unknown"}`;
 }

@@ -29,6 +29,7 @@ it("adds the commit to the version of every build but the release", ({ skip }) =
 
   const copy = createSource(join(cwd, "vendor"));
   expect(findBuildVersion(copy)).toBe("1.2.3+unknown");
+  expect(findBuildVersion(copy, "#1a2b3c4")).toBe("1.2.3+1a2b3c4");
   const url = `git+https://example.com/octopii.git#${"ab".repeat(20)}`;
   expect(findBuildVersion(copy, url)).toBe("1.2.3+abababab");
 });
