@@ -60,7 +60,7 @@ export async function writeEvents(node: Calendar): Promise<void> {
   await node.commands.add(1);
 }
 
-/** A lookup encodes its bounds anew, so it finds a row only if the stored index key is the same. */
+/** A lookup uses the current encoding of keys, so it misses a row if that encoding has changed. */
 export async function verifyEvents({ queries }: Pick<Calendar, "queries">): Promise<void> {
   for (const key of [0, 1]) {
     const value = createEvent(key);

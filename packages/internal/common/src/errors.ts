@@ -131,6 +131,7 @@ export function describeCause(error: unknown): string {
   try {
     return joinCauses(error);
   } catch {
+    // Callers put the description inside a sentence, so it has no full stop.
     return unreadableMessage.slice(0, -1);
   }
 }

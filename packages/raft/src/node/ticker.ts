@@ -49,7 +49,7 @@ export class Ticker {
     this.#tickedAt += ticks * this.#tickMs;
   }
 
-  /** Moves the timer forward if a turn has brought work that needs an earlier tick. */
+  /** Sets an earlier timer if a turn has brought work that needs a tick before the current one. */
   shortenSleep(): void {
     if (this.#ticksLeft > 1 && this.#ticksLeft > this.#owner.getSleepTicks())
       this.#schedule(this.#clock.now() - this.#tickedAt);
