@@ -109,7 +109,6 @@ const separateState = {
   "common: listenersBySignal": "Each copy adds and removes its own event listener.",
   "common: running": "Only the promise hook of the same copy reads it.",
   "common: script": "It is constant.",
-  "common: secretField": "It is constant.",
   "common: typesByStringTag": "It is constant.",
   "common: unchecked": "The copy that protects a handler also restores the built-in objects.",
   "dashboard: pages": "The build replaces this cache with its content.",

@@ -1,10 +1,10 @@
-import { inspect } from "node:util";
 import type {
   CodedError,
   CodedErrorClass,
   CodedErrorGuard,
   CodedErrorOptions,
 } from "@octopii/interfaces";
+import { describeFields } from "./describe-fields.ts";
 import { isObject, objectOrEmpty } from "./is-object.ts";
 
 /**
@@ -88,36 +88,6 @@ function readMessage(error: unknown): string {
   const { toString: toText } = error;
   const text: unknown = typeof toText === "function" && !Array.isArray(error) && toText.call(error);
   return typeof text === "string" && !text.startsWith("[object ") ? text : describeFields(error);
-}
-
-const maxFieldsChars = 1_000;
-
-/** A string as `inspect` prints it. The limit on the text may have cut its end. */
-const quoted = /'(?:[^'\\]|\\.?)*(?:'|$)|"(?:[^"\\]|\\.?)*(?:"|$)|`(?:[^`\\]|\\.?)*(?:`|$)/.source;
-const secretName = /(?:auth|cookie|credential|jwt|key|pass|pwd|secret|session|signature|token)/
-  .source;
-/** A field or a map's entry with such a name, whose value is a string, an array or an object. */
-const secretField = new RegExp(
-  `(${secretName}[\\w-]*'?(?::| =>) )(?:${quoted}|[[{] (?:${quoted}|[^'"\`])*?(?: [\\]}]|$))`,
-  "gi",
-);
-
-/**
- * The text may reach a remote caller, so it omits deeper objects, the stacks of errors, fields that
- * are named like credentials, and the user and the query of a URL.
- */
-function describeFields(value: object): string {
-  const limits = { depth: 1, maxArrayLength: 8, maxStringLength: 200 };
-  const text = inspect(value, { ...limits, breakLength: Infinity })
-    .replace(/\n +at .*/g, "")
-    .replace(/\n */g, " ");
-  const shown = text
-    .slice(0, maxFieldsChars)
-    .toWellFormed()
-    .replace(secretField, "$1[hidden]")
-    .replace(/(:\/\/)[^\s/'"`]*@/g, "$1")
-    .replace(/(:\/\/[^\s?'"`]*)\?[^\s'"`]*/g, "$1");
-  return text.length > maxFieldsChars ? `${shown}…` : shown;
 }
 
 /** Bounds {@link describeCause}, because a chain of causes can be cyclic. */

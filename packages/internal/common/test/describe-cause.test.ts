@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { expect, it } from "vitest";
 import { describeCause, getErrorMessage, getMessageWithCause } from "../src/index.ts";
 
@@ -20,21 +21,17 @@ it.each<[unknown, string]>([
 });
 
 const loop: Record<string, unknown> = {};
-loop.self = loop;
+loop.error = loop;
 
 it.each<[unknown, string]>([
-  [{ status: 503, body: { retry: true } }, "{ status: 503, body: { retry: true } }"],
+  [{ body: { retry: true }, status: 503 }, "{ status: 503, body: … }"],
   [{ message: "Declined", headers: { authorization: "secret" } }, "Declined"],
-  [{ request: { headers: { authorization: "secret" } } }, "{ request: { headers: [Object] } }"],
-  [{ headers: { Authorization: "Bearer x" } }, "{ headers: { Authorization: [hidden] } }"],
-  [{ "x-api-key": "it's", status: 401 }, "{ 'x-api-key': [hidden], status: 401 }"],
-  [{ auth: { user: "a }", pw: "b" }, id: "7" }, "{ auth: [hidden], id: '7' }"],
-  [new Map([["cookie", ["a", "b"]]]), "Map(1) { 'cookie' => [hidden] }"],
-  [{ url: "https://me:pw@example.com/a?sig=1" }, "{ url: 'https://example.com/a' }"],
-  [[{ path: "email" }], "[ { path: 'email' } ]"],
-  [{ error: new Error("Inner") }, "{ error: Error: Inner }"],
-  [Object.assign(Object.create(null), { id: 1n }), "[Object: null prototype] { id: 1n }"],
-  [loop, "<ref *1> { self: [Circular *1] }"],
+  [{ error: { code: 7, message: "a\nb" } }, "{ error: { code: 7, message: 'a\\nb' } }"],
+  [[{ path: "email", message: "Invalid" }], "[ { message: 'Invalid', path: … } ]"],
+  [{ errors: ["Too long"] }, "{ errors: [ 'Too long' ] }"],
+  [{ error: new Error("Inner") }, "{ error: 'Inner' }"],
+  [Object.assign(Object.create(null), { code: 1n }), "{ code: 1n }"],
+  [loop, "{ error: { error: { error: … } } }"],
   [new URL("https://example.com/"), "https://example.com/"],
   [null, "null"],
 ])("getErrorMessage describes thrown value %#", (thrown, expected) => {
@@ -53,15 +50,32 @@ it("describes a value that throws when it is read", () => {
       expect(describe(thrown)).toContain("cannot be converted to a string");
 });
 
-it("getErrorMessage hides a secret that the limit cuts", () => {
-  const fields = Array.from({ length: 4 }, (_, at) => [`field${at}`, "x".repeat(200)]);
-  const thrown = { ...Object.fromEntries(fields), token: "s".repeat(200) };
-  expect(getErrorMessage(thrown)).toMatch(/x', token: \[hidden\]…$/);
+const secret = "4815162342";
+
+it.each<unknown>([
+  { headers: { Authorization: `Bearer ${secret}` } },
+  { dsn: secret, status: 401 },
+  { pin: Number(secret) },
+  { url: `https://example.com/hooks/${secret}` },
+  { error: { body: secret } },
+  { errors: [{ input: secret }] },
+  { error: Object.assign(new Error("Inner"), { config: secret }) },
+  { error: Object.assign(() => 1, { defaults: secret }) },
+  { [`sk_${secret}`]: true },
+  { [Symbol("request")]: secret },
+  { [inspect.custom]: () => secret, status: 401 },
+  new Map([["value", secret]]),
+  new Set([secret]),
+])("omits the credential in thrown value %#, whatever its field is called", (thrown) => {
+  expect(getErrorMessage(thrown)).not.toContain(secret);
+  expect(describeCause(new Error("Failed.", { cause: thrown }))).not.toContain(secret);
 });
 
-it("getErrorMessage shortens a large object", () => {
+it("getErrorMessage shortens a large object, and keeps its status", () => {
   const fields = Array.from({ length: 1_000 }, (_, at) => [`field${at}`, at]);
-  expect(getErrorMessage(Object.fromEntries(fields))).toHaveLength(1_001);
+  const thrown = { ...Object.fromEntries(fields), status: 503 };
+  expect(getErrorMessage(thrown)).toMatch(/^\{ status: 503, .*, 989 more \}$/);
+  expect(getErrorMessage({ errors: Array(20).fill("x".repeat(300)) })).toHaveLength(1_001);
 });
 
 it.each([
