@@ -7,7 +7,6 @@
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { inspect } from "node:util";
 import { move, transferableSymbol, valueSymbol } from "piscina";
 
 /** A chain of causes can be cyclic. */
@@ -78,18 +77,15 @@ function loadExports(path) {
 
 /** Serializes a thrown value as the `Thrown` type of piscina-pool.ts. */
 function serializeError(thrown, causesLeft) {
-  if (!(thrown instanceof Error)) return { value: isCloneable(thrown) ? thrown : inspect(thrown) };
+  if (!(thrown instanceof Error)) return { value: toCloneable(thrown) };
   const { name, message, stack, code, cause } = thrown;
   const Kind =
     [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError].find(
       (kind) => thrown instanceof kind,
     ) ?? Error;
-  const fields = Object.entries({ ...thrown, name, code }).filter(
-    ([, value]) => value !== undefined && isCloneable(value),
-  );
   return {
     value: Object.assign(new Kind(message), { stack }),
-    fields: Object.fromEntries(fields),
+    fields: pickCloneable({ ...thrown, name, code }),
     cause:
       cause === undefined || causesLeft === 0 ? undefined : serializeError(cause, causesLeft - 1),
     errors:
@@ -97,6 +93,18 @@ function serializeError(thrown, causesLeft) {
         ? thrown.errors.map((error) => serializeError(error, causesLeft - 1))
         : undefined,
   };
+}
+
+/** An object stays an object, because its text would put all its fields into error messages. */
+function toCloneable(value) {
+  if (isCloneable(value)) return value;
+  return typeof value === "object" ? pickCloneable(value) : String(value);
+}
+
+function pickCloneable(object) {
+  return Object.fromEntries(
+    Object.entries(object).filter(([, value]) => value !== undefined && isCloneable(value)),
+  );
 }
 
 function isCloneable(value) {

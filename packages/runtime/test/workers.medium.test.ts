@@ -149,6 +149,11 @@ describe("Runtime.run()", () => {
     expect(await runtime.run(whichThread, undefined)).toBeGreaterThan(0);
   });
 
+  it("keeps the cloneable fields of a thrown object, and does not turn it into text", async () => {
+    const thrown = open().run({ ...raise, name: "raiseUncopyable" }, 0);
+    await expect(thrown).rejects.toEqual({ status: 401, headers: { authorization: "secret" } });
+  });
+
   it("fails with WORKER_LOST if the thread exits, and replaces the thread", async () => {
     const runtime = open({ workers: 1 });
     expect(await getOutcome(runtime.run(exit, undefined))).toMatchObject({

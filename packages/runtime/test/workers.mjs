@@ -32,6 +32,9 @@ export const fill = (buffer) => {
   };
 };
 export const uncopyable = () => ({ method: () => 1 });
+export const raiseUncopyable = () => {
+  throw { status: 401, headers: { authorization: "secret" }, retry: () => 1 };
+};
 export const raise = (value) => {
   throw value;
 };
