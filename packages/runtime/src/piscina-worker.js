@@ -77,15 +77,20 @@ function loadExports(path) {
 
 /** Serializes a thrown value as the `Thrown` type of piscina-pool.ts. */
 function serializeError(thrown, causesLeft) {
-  if (!(thrown instanceof Error)) return { value: toCloneable(thrown) };
+  // An object stays an object, because its text would put all its fields into error messages.
+  if (!(thrown instanceof Error))
+    return { value: isCloneable(thrown) ? thrown : (pickCloneable(thrown, 3) ?? String(thrown)) };
   const { name, message, stack, code, cause } = thrown;
   const Kind =
     [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError].find(
       (kind) => thrown instanceof kind,
     ) ?? Error;
+  const fields = Object.entries({ ...thrown, name, code }).filter(
+    ([, value]) => value !== undefined && isCloneable(value),
+  );
   return {
     value: Object.assign(new Kind(message), { stack }),
-    fields: pickCloneable({ ...thrown, name, code }),
+    fields: Object.fromEntries(fields),
     cause:
       cause === undefined || causesLeft === 0 ? undefined : serializeError(cause, causesLeft - 1),
     errors:
@@ -95,16 +100,15 @@ function serializeError(thrown, causesLeft) {
   };
 }
 
-/** An object stays an object, because its text would put all its fields into error messages. */
-function toCloneable(value) {
+/** Returns `value` without its functions, symbols and getters, or undefined if it is one. */
+function pickCloneable(value, levelsLeft) {
   if (isCloneable(value)) return value;
-  return typeof value === "object" ? pickCloneable(value) : String(value);
-}
-
-function pickCloneable(object) {
-  return Object.fromEntries(
-    Object.entries(object).filter(([, value]) => value !== undefined && isCloneable(value)),
-  );
+  if (typeof value !== "object" || levelsLeft === 0) return undefined;
+  const fields = Object.keys(value)
+    .map((key) => [key, Object.getOwnPropertyDescriptor(value, key).value])
+    .map(([key, field]) => [key, pickCloneable(field, levelsLeft - 1)])
+    .filter(([, field]) => field !== undefined);
+  return Array.isArray(value) ? fields.map(([, item]) => item) : Object.fromEntries(fields);
 }
 
 function isCloneable(value) {

@@ -151,7 +151,10 @@ describe("Runtime.run()", () => {
 
   it("keeps the cloneable fields of a thrown object, and does not turn it into text", async () => {
     const thrown = open().run({ ...raise, name: "raiseUncopyable" }, 0);
-    await expect(thrown).rejects.toEqual({ status: 401, headers: { authorization: "secret" } });
+    await expect(thrown).rejects.toEqual({
+      headers: { authorization: "secret" },
+      errors: [{ message: "Declined" }],
+    });
   });
 
   it("fails with WORKER_LOST if the thread exits, and replaces the thread", async () => {

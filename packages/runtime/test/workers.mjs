@@ -33,7 +33,13 @@ export const fill = (buffer) => {
 };
 export const uncopyable = () => ({ method: () => 1 });
 export const raiseUncopyable = () => {
-  throw { status: 401, headers: { authorization: "secret" }, retry: () => 1 };
+  throw {
+    headers: { authorization: "secret" },
+    errors: [{ message: "Declined", retry: () => 1 }],
+    get body() {
+      throw new Error("Already read");
+    },
+  };
 };
 export const raise = (value) => {
   throw value;
