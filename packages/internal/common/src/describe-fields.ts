@@ -13,6 +13,7 @@ const failureFields: readonly string[] = [
   "status",
   "statusCode",
   "statusText",
+  "title",
   "type",
 ];
 
@@ -32,20 +33,33 @@ export function describeFields(thrown: object): string {
 }
 
 function describeValue(value: unknown, depth: number): string {
-  if (!isObject(value))
-    return inspect(value, { maxStringLength: maxStringChars, breakLength: Infinity });
+  if (!isObject(value)) return describePrimitive(value);
   if (depth === maxDepth) return "…";
-  if (value instanceof Error) return describeValue(value.message, depth + 1);
-  if (Array.isArray(value))
-    return `[${joinEntries(value, (item) => describeValue(item, depth + 1))}]`;
-  const keys = Object.keys(value);
-  const shown = keys.filter((key) => failureFields.includes(key));
-  const fields = joinEntries([...new Set([...shown, ...keys])], (key) => {
+  if (value instanceof Error) return describePrimitive(value.message);
+  if (Array.isArray(value)) {
+    // An array in an array is usually a name and its value, such as a header.
+    const describeItem = (item: unknown): string =>
+      Array.isArray(item) ? "…" : describeValue(item, depth + 1);
+    return `[${joinEntries(value, describeItem)}]`;
+  }
+  // These may be inherited getters, as in a Response.
+  const shown = failureFields.filter((key) => value[key] !== undefined);
+  const fields = joinEntries([...new Set([...shown, ...Object.keys(value)])], (key) => {
     // Any other key is probably data, such as an address or a token.
     const name = /^[a-z_-]{1,40}$/i.test(key) ? key : "…";
     return `${name}: ${shown.includes(key) ? describeValue(value[key], depth + 1) : "…"}`;
   });
   return `{${fields}}`;
+}
+
+/** Omits the user and the query of a URL, which can hold a password or a signature. */
+function describePrimitive(value: unknown): string {
+  if (typeof value !== "string") return inspect(value);
+  // A long text ends with a whole word, because a URL that is cut before "@" keeps its password.
+  const end = value.length > maxStringChars ? value.lastIndexOf(" ", maxStringChars) + 1 : Infinity;
+  const start = value.slice(0, end);
+  const text = start.replace(/(:\/\/)[^\s/]*@/g, "$1").replace(/(:\/\/[^\s?]*)\?\S*/g, "$1");
+  return inspect(start === value ? text : `${text}…`, { breakLength: Infinity });
 }
 
 function joinEntries<T>(entries: readonly T[], describe: (entry: T) => string): string {

@@ -28,6 +28,8 @@ it.each<[unknown, string]>([
   [{ message: "Declined", headers: { authorization: "secret" } }, "Declined"],
   [{ error: { code: 7, message: "a\nb" } }, "{ error: { code: 7, message: 'a\\nb' } }"],
   [[{ path: "email", message: "Invalid" }], "[ { message: 'Invalid', path: … } ]"],
+  [new Response("", { status: 503 }), "{ status: 503, statusText: '', type: 'default' }"],
+  [{ reason: "No postgres://me:pw@db/a?key=1 today" }, "{ reason: 'No postgres://db/a today' }"],
   [{ errors: ["Too long"] }, "{ errors: [ 'Too long' ] }"],
   [{ error: new Error("Inner") }, "{ error: 'Inner' }"],
   [Object.assign(Object.create(null), { code: 1n }), "{ code: 1n }"],
@@ -57,6 +59,8 @@ it.each<unknown>([
   { dsn: secret, status: 401 },
   { pin: Number(secret) },
   { url: `https://example.com/hooks/${secret}` },
+  { error: `${"x ".repeat(85)}postgres://me:${secret}${"0".repeat(20)}@db` },
+  { error: [["authorization", secret]] },
   { error: { body: secret } },
   { errors: [{ input: secret }] },
   { error: Object.assign(new Error("Inner"), { config: secret }) },
@@ -75,7 +79,7 @@ it("getErrorMessage shortens a large object, and keeps its status", () => {
   const fields = Array.from({ length: 1_000 }, (_, at) => [`field${at}`, at]);
   const thrown = { ...Object.fromEntries(fields), status: 503 };
   expect(getErrorMessage(thrown)).toMatch(/^\{ status: 503, .*, 989 more \}$/);
-  expect(getErrorMessage({ errors: Array(20).fill("x".repeat(300)) })).toHaveLength(1_001);
+  expect(getErrorMessage({ errors: Array(20).fill("x ".repeat(150)) })).toHaveLength(1_001);
 });
 
 it.each([

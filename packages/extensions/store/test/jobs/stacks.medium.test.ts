@@ -51,7 +51,7 @@ it("keeps the first frames of the stack, in a dead letter only", async () => {
 it("records the message or the fields of a thrown object that is not an Error", async () => {
   const [, , , deep, plain] = await readErrors();
   expect(deep?.message).toBe("Deep");
-  expect(plain).toEqual({ message: "{ status: 503, code: 'DOWN' }", code: "DOWN" });
+  expect(plain).toEqual({ message: "{ code: 'DOWN', status: 503 }", code: "DOWN" });
 });
 
 it("records no stack if that is turned off", async () => {
