@@ -18,7 +18,7 @@ const style = `:root { color-scheme: light dark; font: 16px/1.5 system-ui }
 body { max-width: 60rem; margin: auto; padding: 1rem }
 pre { overflow-x: auto; padding: 1rem; background: #8881 }
 img { max-width: 100% }
-table { border-collapse: collapse }
+table { display: block; overflow-x: auto; border-collapse: collapse }
 td, th { border: 1px solid #8886; padding: 0.3rem 0.6rem }
 button.copy, span.lang { display: none }`;
 
