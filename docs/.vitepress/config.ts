@@ -30,7 +30,7 @@ function adaptMarkdown(markdown: MarkdownRenderer): void {
  */
 function boostDocument(url: string): number {
   if (url.includes("/api/")) return 0.001;
-  return /\/(guides|tutorial)\//.test(url) ? 2 : 1;
+  return /\/(build|store|tutorial)\//.test(url) ? 2 : 1;
 }
 
 /**
