@@ -84,6 +84,9 @@ it("runs the store on Bun", { timeout: 120_000 }, async ({ skip }) => {
 
 it("names the flag of the permission model when a log or a node cannot open", async () => {
   const flag = "--permission";
+  const existing = createTestDirectory();
+  const { loadDevCertificates } = await import(locate("certificates").href);
+  await loadDevCertificates(existing);
   const allowed = ["--allow-net", "--allow-worker"];
   const source = `
     import { createNode, keyValueStore } from "${locate("core")}";
@@ -93,11 +96,16 @@ it("names the flag of the permission model when a log or a node cannot open", as
     await openWalrus({ directory: "blocking", blocking: true }).catch(print);
     const members = [{ id: 1, address: "127.0.0.1:${await reservePort()}" }];
     const options = { id: 1, cluster: "development", directory: "node", members, dev: true };
-    await createNode(options, { stateMachine: keyValueStore() }).start().catch(print);
+    // Without certificates, the first fsync is theirs, and otherwise the data directory's.
+    for (const certificates of ["absent", ${JSON.stringify(existing)}])
+      await createNode({ ...options, certificates }, { stateMachine: keyValueStore() })
+        .start()
+        .catch(print);
     process.exit();`;
   const args = [flag, "--allow-fs-read=*", "--allow-fs-write=*", ...allowed];
   const messages = await runScript(process.execPath, args, source);
-  expect(messages).toEqual(Array(3).fill(expect.stringContaining(flag)));
+  expect(messages).toEqual(Array(4).fill(expect.stringContaining(flag)));
+  expect(messages[3]).toContain("data directory");
   expect(messages.join()).not.toContain("the disk");
 });
 

@@ -8,6 +8,7 @@ import {
   describeCause,
   findPemCertificates,
   findPemPrivateKey,
+  findPermissionRemedy,
   getErrorCode,
   toHex,
 } from "@octopii/common";
@@ -53,8 +54,10 @@ export async function loadDevCertificates(
       if (readCertificate(certificate).notAfterMs > now)
         return { certificate, authorities, privateKey: findPemPrivateKey(pem) };
     } catch (cause) {
+      const remedy =
+        findPermissionRemedy(cause) ?? "Delete the file, or use a private, writable directory";
       throw unreadableError(
-        `Failed to load the development certificates in ${path}: ${describeCause(cause)}. Delete the file, or use a private, writable directory.`,
+        `Failed to load the development certificates in ${path}: ${describeCause(cause)}. ${remedy}.`,
         { cause },
       );
     }
