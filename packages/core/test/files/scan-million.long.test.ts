@@ -1,4 +1,6 @@
 import { hash } from "node:crypto";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { expect, it } from "vitest";
 import type { FilesHost } from "../../src/files/files-host.ts";
@@ -55,6 +57,9 @@ it("scans a million rows and uploads in short turns", { timeout: 600_000 }, asyn
   const clusterTime = { readCurrent: async () => Date.now() };
   const host = { group, clock: systemClock, scheduler: systemScheduler, clusterTime };
   const collector = new UploadCollector(host as unknown as FilesHost, hooks.files);
+  // Filling leaves a major collection due, whose pause would count as one of the scan's turns.
+  setFlagsFromString("--expose-gc");
+  runInNewContext("gc()");
   // The thread's CPU time does not depend on how busy the machine is.
   const readCpuMs = (): number => {
     const { user, system } = process.threadCpuUsage();
