@@ -32,9 +32,9 @@ it("has the worst row that the README describes", () => {
   const [worst] = losses.sort((a, b) => b.factor - a.factor);
   const remedy = "Correct the text in README.md and docs/benchmarks.md";
   expect(worst?.name, remedy).toMatch(/^typed\/scan\/command-reads-(dates|nested)$/);
-  // The README says "about 75 times".
+  // The README says "about 65 times".
   expect(worst?.factor, remedy).toBeGreaterThan(55);
-  expect(worst?.factor, remedy).toBeLessThan(95);
+  expect(worst?.factor, remedy).toBeLessThan(80);
 });
 
 it("shows about as large a share of losses in the README as on the benchmark page", () => {
