@@ -1,15 +1,13 @@
 import { getBackoffMs, linkSignals, toAbortError } from "@octopii/common";
 import { isRpcError } from "@octopii/rpc";
 import type { Channel } from "@octopii/rpc/channel";
-import { packVersion } from "../protocol/envelope.ts";
 import { getOutcome, isRetryable } from "../protocol/error-mapping.ts";
 import { type PutRequest, putFileMethod, splitBytes } from "../protocol/file-methods.ts";
 import { uploadName } from "../protocol/file-ref.ts";
-import { versionMethod } from "../protocol/methods.ts";
 import type { PutSource } from "../protocol/put-source.ts";
-import { deadlineError, maxCallTimeoutMs, withOutcome } from "../protocol/retry.ts";
+import { deadlineError, withOutcome } from "../protocol/retry.ts";
 import { watchProgress } from "../protocol/watch-progress.ts";
-import { CoreError, isCoreError } from "../types/errors.ts";
+import { CoreError } from "../types/errors.ts";
 import type { FileInfo, PutOptions } from "../types/files.ts";
 import type { ClientContext } from "./client-context.ts";
 
@@ -74,36 +72,12 @@ export class ClientPutter {
       };
       const { signal } = stop;
       const put = { request, source, onProgress, signal, attempt: null, acceptedAttempts: 0 };
-      return await this.#run(put, stop).catch(async (error: unknown) => {
-        if (name !== uploadName || !(await this.#waitForUploads(put, error))) throw error;
-        return this.#run(put, stop);
-      });
+      return await this.#run(put, stop);
     } catch (error) {
       throw options.signal?.aborted ? toAbortError(options.signal.reason) : error;
     } finally {
       unlink();
     }
-  }
-
-  /**
-   * A node without uploads refuses the empty name with an internal error. Checking the version
-   * beforehand would need the permission to propose, which a client that only uploads may lack.
-   * @returns Whether the upload may have met such a node, and the cluster has uploads now.
-   * @throws {CoreError} `UNAVAILABLE` if the cluster stays at an older version.
-   */
-  async #waitForUploads(put: Put, error: unknown): Promise<boolean> {
-    if (!isCoreError(error, "OCTOPII_INTERNAL") || put.acceptedAttempts > 0) return false;
-    if (!put.source.isRepeatable) return false;
-    const address = this.#channel.preferredAddress;
-    const timeoutMs = Math.min(put.request.timeoutMs, maxCallTimeoutMs);
-    const options = { timeoutMs, signal: put.signal, idempotent: true };
-    await this.#channel.call(versionMethod, packVersion, options).catch((cause: unknown) => {
-      if (!isCoreError(cause, "OCTOPII_UNAVAILABLE")) throw withOutcome(cause, "failed");
-      // The node's own message does not count that node among the older members.
-      const message = `An upload needs cluster version ${packVersion}, but the node at ${address} runs an older release of Octopii. Upgrade every member.`;
-      throw new CoreError("OCTOPII_UNAVAILABLE", message, { cause });
-    });
-    return true;
   }
 
   async #run(put: Put, stop: AbortController): Promise<FileInfo> {

@@ -1,4 +1,4 @@
-import { encodeWithin, newValues } from "@octopii/common";
+import { containsTemporal, encodeWithin } from "@octopii/common";
 import type { Codec } from "@octopii/rpc";
 import { defaultRejectionCode, isRejection, Rejection } from "../types/state-machine.ts";
 import { createStoredCodec } from "./stored-codec.ts";
@@ -26,20 +26,19 @@ const maxFieldsBytes = 15 * 1024;
  * A rejection often quotes the command's input. If data that cannot be sent were an error, a caller
  * could halt every replica with one large input. Such data is therefore omitted, for local callers
  * too, and the message says so. The note is constant, because replicas compare their results.
- * @param allowsNewValues - False while a replica may run a release that omits data with one of the
- *   {@link newValues}.
+ * @param allowsTemporal - False for an entry from before cluster version 3. The replicas that first
+ *   applied it omitted data with a Temporal value, so one that replays it must do the same.
  */
-export function encodeRejection(rejection: Rejection, allowsNewValues = true): EncodedRejection {
+export function encodeRejection(rejection: Rejection, allowsTemporal = true): EncodedRejection {
   // A subclass's field, such as `code = 404`, bypasses the constructor's check. Decoding it would
   // then throw, which halts every replica of a typed machine.
   const code = String(rejection.code ?? defaultRejectionCode);
   const message = String(rejection.message);
   const { data } = rejection;
   if (code === defaultRejectionCode && data === undefined) return { rejection: message };
-  const { count } = newValues;
   const fields = tryEncode({ code, data });
-  const isReadable = allowsNewValues || newValues.count === count;
-  if (fields !== undefined && isReadable) return { rejection: message, fields };
+  if (fields !== undefined && (allowsTemporal || !containsTemporal(data)))
+    return { rejection: message, fields };
   const note = `The rejection's data was omitted. Use plain data, of at most ${maxFieldsBytes} bytes with the code.`;
   return { rejection: `${message} (${note})`, fields: tryEncode({ code }) };
 }

@@ -16,7 +16,7 @@ import type { RetryTimers } from "./retry-timers.ts";
 
 const rulesByKind = {
   call: callRules,
-  session: { ...callRules, again: anything, minClusterVersion: anything },
+  session: { ...callRules, again: anything },
 };
 type CallKind = "call" | "session";
 

@@ -1,20 +1,11 @@
-import { concatBytes } from "@octopii/common";
 import type { RpcContext } from "@octopii/rpc";
 import type { Lifecycle } from "../context/lifecycle.ts";
 import type { NodeContext } from "../context/node-context.ts";
 import type { NodeParts } from "../context/node-parts.ts";
-import { createEarlyError } from "../protocol/early-error.ts";
-import {
-  decodeEnvelope,
-  type Envelope,
-  encodeRandomOpen,
-  isOpen,
-  orderVersion,
-} from "../protocol/envelope.ts";
+import { decodeEnvelope, type Envelope, encodeRandomOpen, isOpen } from "../protocol/envelope.ts";
 import { forwardMethod } from "../protocol/methods.ts";
 import type { AttemptLimits } from "../protocol/retry.ts";
 import type { SessionDependencies } from "../protocol/session.ts";
-import type { RaftGroup } from "../replication/raft-group.ts";
 import type { DiskMonitor } from "../storage/space/disk-monitor.ts";
 import type { CallOptions } from "../types/call-options.ts";
 import { CoreError, closedNodeError, findCommandError } from "../types/errors.ts";
@@ -34,8 +25,6 @@ export class Proposer {
   readonly forSessions: SessionDependencies;
   readonly #context: NodeContext;
   readonly #life: Lifecycle<Parts>;
-  /** Undefined until the first attempt. */
-  #group: RaftGroup | undefined;
 
   constructor(life: Lifecycle<Parts>, query: SessionDependencies["query"]) {
     const { config, clock, scheduler, retryTimers } = life.context;
@@ -51,8 +40,6 @@ export class Proposer {
       requestTimeoutMs: config.requestTimeoutMs,
       findCommandError: (command) =>
         life.isAccepting ? findCommandError(command, config.maxEntryBytes) : closedNodeError(),
-      getClusterVersion: () => this.#group?.addressBook.version.current ?? 1,
-      expectClusterVersion: async (version) => this.expectClusterVersion(version),
       send: (bytes, limits, stateMachine) => {
         this.#checkAddressee(stateMachine);
         // A call that began before `close()` continues for as long as the node drains.
@@ -69,20 +56,8 @@ export class Proposer {
     if (context !== undefined) validateRemoteEntry(this.#context, data, context);
     this.#checkAddressee(options.stateMachine);
     const wasAccepted = this.#life.isAccepting;
-    const attempt = (limits: AttemptLimits): Promise<Uint8Array> => {
-      const parts = this.#life.expectReady(wasAccepted);
-      if (context?.metadata.clusterVersion === undefined)
-        return this.#attempt(parts, data, limits, context);
-      // A client whose release ends at cluster version 2 sends this metadata, and commands without
-      // an order, until it learns the version: from the text after a session's ID, or from an early
-      // error. It then sends its commands again, with their positions.
-      const { version } = parts.group.addressBook;
-      if (version.current >= orderVersion && decodeEnvelope(data).kind === "command")
-        throw createEarlyError();
-      const response = this.#attempt(parts, data, limits, context);
-      if (!isOpen(data)) return response;
-      return response.then((id) => concatBytes([id, Buffer.from(` ${version.current}`)]));
-    };
+    const attempt = (limits: AttemptLimits): Promise<Uint8Array> =>
+      this.#attempt(this.#life.expectReady(wasAccepted), data, limits, context);
     return this.#life.createRetryContext(options).run(attempt, undefined, this.#life.pending);
   }
 
@@ -106,24 +81,19 @@ export class Proposer {
   ): Promise<Uint8Array> {
     const settings = this.#context;
     const { group, diskMonitor, forwarder } = parts;
-    this.#group = group;
     group.expectWorking();
     diskMonitor.checkEntry(data);
     const call: LeaderCall<Uint8Array, Uint8Array> = {
       method: forwardMethod,
       request: data,
-      runHere: (left) => {
-        // The replicas of a cluster that is still at version 1 would reject an ordered command.
-        if (group.addressBook.version.current < orderVersion && isOrdered(decodeEnvelope(data)))
-          this.expectClusterVersion(orderVersion);
-        return group.propose(
+      runHere: (left) =>
+        group.propose(
           // The leader chooses the ID of a session, so that a client cannot reopen another one's.
           isOpen(data) ? encodeRandomOpen(settings.dependencies.random) : data,
           left,
           group.executor &&
             ((command, access) => authorizeCommand(settings, { context, access, command })),
-        );
-      },
+        ),
       onForwarded: (response, left) => waitUntilApplied(parts, response, left),
       context,
       onLeaderChange: "drain",
@@ -153,10 +123,7 @@ function validateRemoteEntry(
   if ("command" in envelope) {
     const rejection = findCommandError(envelope.command, config.maxEntryBytes);
     if (rejection !== null) throw rejection;
-    // A supported client orders its commands, or is learning the version. The member that has
-    // forwarded a call has not passed that metadata on.
-    const mayLackOrder = context.metadata.clusterVersion !== undefined || isForwarded(context);
-    if (!isOrdered(envelope) && !mayLackOrder)
+    if (!isOrdered(envelope))
       throw new CoreError(
         "OCTOPII_PERMISSION_DENIED",
         "The command was refused, because this client runs a release of Octopii that is too old for the cluster. Upgrade Octopii on the client.",

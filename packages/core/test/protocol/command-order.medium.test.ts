@@ -83,7 +83,6 @@ async function start(kind: Kind, maxClusterVersion = 3, size = 3) {
     retryTimers: new RetryTimers(system.scheduler),
     requestTimeoutMs: 10_000,
     findCommandError: () => null,
-    getClusterVersion: () => 2,
     query: (request, options) => client.query(request, options),
     send(data, limits) {
       if (link.losesWithdrawals && decodeWithdrawal(data) !== null)

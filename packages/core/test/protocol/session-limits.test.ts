@@ -52,7 +52,6 @@ it.each([
         retryTimers: new RetryTimers(scheduler as Scheduler),
         requestTimeoutMs: 10_000,
         findCommandError: () => null,
-        getClusterVersion: () => 2,
         send: async (bytes) => unwrapResult(apply(bytes)),
         query: async (request) => request,
       },

@@ -80,7 +80,6 @@ async function openTestSession(table: SessionTable) {
     {
       ...dependencies,
       findCommandError: () => null,
-      getClusterVersion: () => 2,
       send,
       query: async (request) => request,
     },

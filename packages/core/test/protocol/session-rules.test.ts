@@ -45,7 +45,6 @@ function createSession() {
     retryTimers,
     requestTimeoutMs: 1_000,
     findCommandError: () => null,
-    getClusterVersion: () => 2,
     query: async (request) => request,
     async send(data, { timeoutMs }, stateMachine) {
       const arrived = retryTimers.sleep(Math.min(5, timeoutMs), undefined);

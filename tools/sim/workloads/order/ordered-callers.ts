@@ -48,7 +48,6 @@ function createShuffledSession({ client, process }: RemoteClient): Replicated {
     retryTimers: new RetryTimers(scheduler),
     requestTimeoutMs: 1_000,
     findCommandError: () => null,
-    getClusterVersion: () => 2,
     query: (request, options) => client.query(request, options),
     send: (bytes, { timeoutMs, signal }) =>
       new Promise((resolve, reject) => {

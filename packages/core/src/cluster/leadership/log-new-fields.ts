@@ -20,7 +20,7 @@ export function logNewFields(
       await executor.proposeMigration();
   }
   function start(): void {
-    if (isRunning || group.raft.leaderId !== config.id) return;
+    if (isRunning || group.raft.leaderId !== config.id || group.isBelowMinVersion) return;
     isRunning = true;
     void propose()
       .catch((error: unknown) => logger.debug({ error }, "New fields were not committed; retrying"))

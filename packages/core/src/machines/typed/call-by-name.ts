@@ -1,6 +1,5 @@
-import { newValues } from "@octopii/common";
 import type { CallOptions, Replicated } from "../../types/call-options.ts";
-import { decodeResult, encodeCall, type HandlerNames, requireVersionSince } from "./call-codec.ts";
+import { decodeResult, encodeCall, type HandlerNames } from "./call-codec.ts";
 import { omitKey, type TypedCommandOptions } from "./command-options.ts";
 
 /** Returns the names of a typed machine's commands and queries, on the serving node. */
@@ -28,8 +27,5 @@ export async function callByName(
   const { queries } = await listHandlers(target, options);
   const call = { name, input, release: null };
   if (queries.includes(name)) return decodeResult(await target.query(encodeCall(call), options));
-  const { count } = newValues;
-  const command = encodeCall({ ...call, key });
-  const needed = requireVersionSince(count);
-  return decodeResult(await target.propose(command, { ...proposeOptions, ...needed }));
+  return decodeResult(await target.propose(encodeCall({ ...call, key }), proposeOptions));
 }

@@ -1,4 +1,4 @@
-import { NativeDate, newValues, TemporalText } from "@octopii/common";
+import { NativeDate, TemporalText } from "@octopii/common";
 import type { Codec } from "@octopii/rpc";
 
 /** The first bytes of CBOR's items (RFC 8949 §3). */
@@ -84,7 +84,6 @@ export class DeltaEncoder {
       this.#buffer[this.#end++] = heads.date;
       this.#writeNumber(seconds);
     } else if (value instanceof TemporalText) {
-      newValues.count++;
       this.#writeHead(heads.tag, value.tag);
       return this.#write(value.text, depth);
     } else if (simpleValues.includes(value))

@@ -1,5 +1,5 @@
 import type { Scheduler } from "@octopii/interfaces";
-import { encodeExpireKeys, orderVersion } from "../../protocol/envelope.ts";
+import { encodeExpireKeys } from "../../protocol/envelope.ts";
 import type { RaftGroup } from "../../replication/raft-group.ts";
 import { CoreError } from "../../types/errors.ts";
 import type { IdempotencyKeys } from "../../types/executor-hooks.ts";
@@ -24,9 +24,10 @@ export function maintainKeys(
 ): Feature {
   keys.getMaxLagMs = () => timekeeper.maxLagMs;
   keys.getTime = () => {
-    const time = group.addressBook.version.current >= orderVersion ? timekeeper.now() : null;
+    const time = timekeeper.now();
     if (time !== null) return time;
-    const message = `An idempotency key needs the cluster's time and cluster version ${orderVersion}, and the leader does not have both yet. Retry shortly.`;
+    const message =
+      "An idempotency key needs the cluster's time, which the leader does not have yet. Retry shortly.";
     throw new CoreError("OCTOPII_UNAVAILABLE", message);
   };
   const expire = async (): Promise<void> => {

@@ -1,6 +1,7 @@
-import { sleep } from "@octopii/common";
+import { getErrorMessage, sleep } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
-import { isExpiryBacklog, isVersionWait } from "../definition/errors.ts";
+import { minClusterVersion } from "@octopii/core/internal";
+import { createUnavailableError, isExpiryBacklog, type StoreError } from "../definition/errors.ts";
 import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.ts";
 import { createNotLeaderError } from "../execution/executor/executor.ts";
 import type { Transaction } from "../execution/executor/transaction.ts";
@@ -8,7 +9,6 @@ import type { SchemaMigrator } from "../schema/schema-migrator.ts";
 import type { Feature, StoreParts } from "../schema/store-parts.ts";
 
 const retryDelayMs = 100;
-const versionRetryDelayMs = 1_000;
 /** How long a command waits for this new leader. A migration takes longer, so callers retry. */
 const maxHoldMs = 200;
 
@@ -55,6 +55,17 @@ export class Leadership {
     const { signal } = this.#takingOver ?? {};
     if (signal !== undefined)
       await sleep(this.#parts.scheduler, Math.min(maxHoldMs, timeoutMs / 2), signal);
+  }
+
+  /** Returns the members to upgrade, if this node leads a cluster that is too old for commands. */
+  findVersionError(): StoreError | null {
+    if (this.#term === null) return null;
+    try {
+      this.#parts.cluster.expectClusterVersion(minClusterVersion);
+      return null;
+    } catch (cause) {
+      return createUnavailableError(getErrorMessage(cause), { cause });
+    }
   }
 
   observe(event: NodeEvent): void {
@@ -116,6 +127,9 @@ export class Leadership {
       // because it costs two round trips.
       const { appliedIndex, lastIndex } = cluster.status();
       if (!signal.aborted && appliedIndex < lastIndex - 1) await reads.barrier();
+      // Core would refuse each entry, and the handlers' attempts would count as crashes.
+      while (!signal.aborted && this.findVersionError() !== null)
+        await sleep(scheduler, retryDelayMs, signal);
       if (signal.aborted) return;
       executor.start(term);
       await this.#prepare(signal);
@@ -135,26 +149,14 @@ export class Leadership {
 
   /** Commits what must precede every command of this leader. It is retried if it rejects. */
   async #prepare(signal: AbortSignal): Promise<void> {
-    const { definition, executor, scheduler, logger } = this.#parts;
+    const { definition, executor } = this.#parts;
     for (const feature of this.#features) if (feature.recover) await feature.recover();
     const interruptions = await this.#schema.prepare(signal, (tx) => {
       for (const feature of this.#features) feature.prepare?.(tx);
       return definition.onElected.length === 0 ? null : beginAttempt(tx, "onElected");
     });
     if (interruptions === null || signal.aborted) return;
-    const run = async (): Promise<void> => {
-      // Wait here for an upgrade. Each new takeover would count as a crash of the handlers, which
-      // would soon be skipped.
-      while (!signal.aborted) {
-        try {
-          return await executor.submit((tx) => runOnElected(tx, this.#parts, interruptions));
-        } catch (error) {
-          if (!isVersionWait(error)) throw error;
-          logger.warn({ error }, "onElected waits for the cluster's version");
-          await sleep(scheduler, versionRetryDelayMs, signal);
-        }
-      }
-    };
+    const run = () => executor.submit((tx) => runOnElected(tx, this.#parts, interruptions));
     await run().catch(async (error: unknown) => {
       if (!isExpiryBacklog(error)) throw error;
       await this.#schema.deleteBacklog(signal);

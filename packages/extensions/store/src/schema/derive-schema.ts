@@ -67,23 +67,13 @@ export function deriveSchema(manifests: Manifests, version: number): DerivedSche
   return schema;
 }
 
-/**
- * Gives the catalog the default TTLs of `schema`.
- * @param isUpgraded - Whether the cluster has version 2. Until then, it can be rolled back to a
- *   release that keeps `ttlHeirs` and `needsTtl` without updating them. The next upgrade would act
- *   on those stale fields and expire rows, so they are not written yet.
- */
-export function applyTtls(
-  catalog: Catalog,
-  schema: DerivedSchema,
-  access: RowAccess,
-  isUpgraded = true,
-): void {
+/** Gives the catalog the default TTLs of `schema`. */
+export function applyTtls(catalog: Catalog, schema: DerivedSchema, access: RowAccess): void {
   const { now } = access;
   const heirs = new Set(catalog.ttlHeirs);
   for (const [name, { ttlMs, minTtlMs }] of schema) {
     if (ttlMs < Infinity) addTable(catalog, name);
-    if (!isUpgraded || heirs.has(name)) continue;
+    if (heirs.has(name)) continue;
     if (minTtlMs === Infinity || isEmpty(access, name)) heirs.add(name);
   }
   if (heirs.size > 0) catalog.ttlHeirs = [...heirs];

@@ -1,4 +1,4 @@
-import { describeCause, newValues } from "@octopii/common";
+import { describeCause } from "@octopii/common";
 import { createStoredCodec } from "@octopii/core/internal";
 import type { Codec } from "@octopii/rpc";
 import { createValueError } from "../../definition/errors.ts";
@@ -43,18 +43,11 @@ export function readValue<Value>(
   return bytes && (trustedCodec.decode(bytes) as Value);
 }
 
-/** `new` stands for a storable value that contains one of the {@link newValues}. */
-export function classifyValue(value: unknown): "plain" | "new" | "unstorable" {
-  const { count } = newValues;
+export function isStorable(value: unknown): boolean {
   try {
     encodeValue(value);
-    return newValues.count === count ? "plain" : "new";
+    return true;
   } catch {
-    return "unstorable";
-  } finally {
-    // The bytes are discarded, so the running command must not wait for a cluster version.
-    newValues.count = count;
+    return false;
   }
 }
-
-export const isStorable = (value: unknown): boolean => classifyValue(value) !== "unstorable";

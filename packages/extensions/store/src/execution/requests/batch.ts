@@ -15,11 +15,7 @@ export type Call = readonly [
   idempotencyKey?: string | undefined,
   lease?: CallLease | undefined,
   traceContext?: string | undefined,
-  /** Whether the input has a value that needs a newer cluster version. It is not sent. */
-  hasNewValues?: boolean,
 ];
-
-export const hasNewValues = (call: Call): boolean => call[5] === true;
 
 /** A call's encoded error. */
 export type Failure = readonly [error: Uint8Array];

@@ -1,4 +1,3 @@
-import { newValues } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { createUnavailableError, isStoreError, mustWait } from "../../definition/errors.ts";
 import { isRejection } from "../../definition/store.ts";
@@ -166,29 +165,21 @@ function runCalls(
     const call = calls[start] as Call;
     tx.traceContext = call[4];
     const runAll = start < triedEnd ? undefined : sharing?.findRunAll?.(call[0]);
-    const { count } = newValues;
-    const savepoint = tx.writes.length;
     let next: Result[] | undefined;
     if (runAll !== undefined) {
       triedEnd = findRunAllEnd(calls, start);
       if (triedEnd > start + 1) next = tryRunAll(tx, calls.slice(start, triedEnd), runAll);
-      if (tx.refuseNewValues(count, savepoint) !== null) next = undefined;
     }
     try {
       next ??= [runCall(tx, call, run)];
     } catch (error) {
       // The earlier commands may have filled the log entry. Stop without a result for this one, so
       // that the caller sends it again at the start of a new batch.
-      if (start > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) {
-        tx.refuseNewValues(count, savepoint);
-        return false;
-      }
+      if (start > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) return false;
       // The caller also resends a call that must wait, so only its last attempt keeps writes.
       if (!mustWait(error)) tx.repeatKeptWrites();
       next = [[encodeError(error)]];
     }
-    const refusal = tx.refuseNewValues(count, savepoint);
-    if (refusal !== null) next = [[encodeError(refusal)]];
     // The store's revision numbers the changes to the application's tables, and each command that
     // writes gets the next one. `runAll` is a single call of a handler, so its calls share one.
     tx.endRevision();

@@ -1,5 +1,5 @@
-import { formatValue, hasFields, isSameValue } from "@octopii/common";
-import { classifyValue, decodeValue, encodeValue, isStorable } from "../../data/encoding/values.ts";
+import { containsTemporal, formatValue, hasFields, isSameValue } from "@octopii/common";
+import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.ts";
 import { hashSchema } from "../../data/tables/hash-schema.ts";
 import type { ModuleDefinition } from "../../definition/definition.ts";
 import { StoreError } from "../../definition/errors.ts";
@@ -90,15 +90,23 @@ function findSchema({ jobs, release }: Code, name: string) {
   };
 }
 
+function classifyValue(value: unknown): "plain" | "temporal" | "unstorable" {
+  if (!isStorable(value)) return "unstorable";
+  return containsTemporal(value) ? "temporal" : "plain";
+}
+
 /**
  * Replaces each part that cannot be stored, such as a URL, by the raw input at that path. A
- * Temporal value that the schema has made of plain data is replaced too, because the caller has
- * passed nothing that needs cluster version 3, and older nodes and workers must read its job.
+ * Temporal value that the schema has made of plain data is replaced too, as in the jobs that earlier
+ * releases have stored, so that {@link addUnstorable} reads all jobs by one rule.
  */
 function toStorable(output: unknown, raw: unknown): unknown {
   const kind = classifyValue(output);
   if (kind === "plain") return output;
-  if (kind === "new" && (raw === undefined || raw === null || classifyValue(raw) === "new"))
+  if (
+    kind === "temporal" &&
+    (raw === undefined || raw === null || classifyValue(raw) === "temporal")
+  )
     return output;
   const convert = (item: unknown, key: string | number) => toStorable(item, getPart(raw, key));
   return hasFields(output) ? mapParts(output, convert) : raw;
@@ -108,7 +116,7 @@ function toStorable(output: unknown, raw: unknown): unknown {
 function addUnstorable(stored: unknown, own: unknown): unknown {
   const kind = classifyValue(own);
   if (stored !== undefined && kind === "plain") return stored;
-  if (kind === "new" && !hasFields(own) && classifyValue(stored) === "new") return stored;
+  if (kind === "temporal" && !hasFields(own) && classifyValue(stored) === "temporal") return stored;
   return mapParts(own, (item, key) => addUnstorable(getPart(stored, key), item));
 }
 

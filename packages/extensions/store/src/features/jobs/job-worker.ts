@@ -46,10 +46,10 @@ interface Slots {
 
 type Loop = "poll" | "claim" | ReportLoop;
 /**
- * A leader refuses a whole call for one Temporal value if the cluster is not yet upgraded, or if it
- * does not know the time zone. Such attempts use calls of their own, so that they delay no others.
+ * A leader refuses a whole call for one Temporal value if it does not know the time zone. Attempts
+ * with such values use calls of their own, so that they delay no others.
  */
-type ReportLoop = "sync" | "newValues";
+type ReportLoop = "sync" | "temporal";
 
 const defaultConcurrency = 16;
 const maxConcurrency = 10_000;
@@ -256,13 +256,13 @@ export class JobWorker implements Worker {
     if (idle.length > 0 && this.#poll === null) void this.#runPoll(idle);
     else if (idle.length > 0) this.#endPoll();
     const types = open.filter(({ hasMore }) => hasMore);
-    void this.#runSync("newValues", []);
+    void this.#runSync("temporal", []);
     void this.#runSync("sync", types);
   }
 
   async #runSync(loop: ReportLoop, types: readonly Slots[]): Promise<void> {
     if (this.#syncing.has(loop)) return;
-    const attempts = this.#takeReports(loop === "newValues");
+    const attempts = this.#takeReports(loop === "temporal");
     if (attempts.length + types.length === 0) return;
     this.#syncing.add(loop);
     this.#work.begin();
@@ -279,12 +279,12 @@ export class JobWorker implements Worker {
     this.#wake();
   }
 
-  #takeReports(hasNewValues: boolean): JobAttempt[] {
+  #takeReports(hasTemporal: boolean): JobAttempt[] {
     const attempts: JobAttempt[] = [];
     let bytes = 0;
     for (const attempt of this.#unreported) {
       if (attempts.length === this.#maxReports || bytes >= maxReportBytes) break;
-      if (attempt.hasNewValues !== hasNewValues) continue;
+      if (attempt.hasTemporal !== hasTemporal) continue;
       const { result, error, stack } = attempt.ending ?? {};
       bytes += (result?.length ?? 0) + (error?.message.length ?? 0) + (stack?.length ?? 0);
       attempts.push(attempt);
@@ -422,8 +422,8 @@ export class JobWorker implements Worker {
       }
       delayMs = Math.min(delayMs, attempt.renewedAt + intervalMs - now);
     }
-    // Only a renewal's progress can hold a new value. See `ReportLoop`.
-    const groups = Map.groupBy(due, (one) => one.hasNewValues && one.progress !== undefined);
+    // Only a renewal's progress can hold a Temporal value. See `ReportLoop`.
+    const groups = Map.groupBy(due, (one) => one.hasTemporal && one.progress !== undefined);
     for (const group of groups.values())
       while (group.length > 0) void this.#renew(group.splice(0, this.#maxReports));
     if (delayMs < Infinity) this.#renewWithin(delayMs);

@@ -1,4 +1,4 @@
-import { newValues, onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
+import { onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
 import { decodeValue } from "../../data/encoding/values.ts";
 import {
   createHandlerError,
@@ -247,8 +247,6 @@ export class TimerRunner {
     if (isPaused(tx, row.name)) return void moveTimer(tx, timer);
     const { clock, handlers } = this.#parts;
     const startedAt = clock.now();
-    const { count } = newValues;
-    const savepoint = tx.writes.length;
     tx.keptWrites = [];
     try {
       tx.attemptIfSpace(() => {
@@ -258,11 +256,8 @@ export class TimerRunner {
         tx.table(inputsTable).delete(id);
         handlers.runCommand(tx, row.name, input);
       });
-      const refusal = tx.refuseNewValues(count, savepoint);
-      if (refusal !== null) throw refusal;
       return undefined;
-    } catch (thrown) {
-      const error = tx.refuseNewValues(count, savepoint) ?? thrown;
+    } catch (error) {
       const isWaiting = mustWait(error);
       if (!isWaiting && !isStoreError(error, "OCTOPII_NO_SPACE")) {
         const failure = this.#fail(tx, { ...timer, row: countAttempt(row) }, error);

@@ -14,7 +14,6 @@ import {
   createUnavailableError,
   isOverloadRefusal,
   isStoreError,
-  isVersionWait,
   mustWait,
   StoreError,
   toStoreError,
@@ -26,7 +25,6 @@ import {
   type Call,
   getCallSize,
   getResponseSize,
-  hasNewValues,
   isFailure,
   maxBatchBytes,
   maxBatchCalls,
@@ -423,17 +421,10 @@ export class Batcher {
 
   #createBatch(group: Group): Batch {
     group.calls = group.calls.filter(({ signal }) => !signal?.aborted);
-    let sent = group.calls;
-    // A batch with a new value is not sent during an upgrade, which must not hold up other calls.
-    if (isVersionWait(group.retries.lastError)) {
-      const others = sent.filter(({ call }) => !hasNewValues(call));
-      group.calls = [...others, ...sent.filter(({ call }) => hasNewValues(call))];
-      if (others.length > 0) sent = others;
-    }
     return {
       id: this.#idPrefix + (this.#sequence++).toString(36),
       time: Math.ceil(this.#clock.now() + this.#timeOffset),
-      calls: sent.map(({ call }) => call),
+      calls: group.calls.map(({ call }) => call),
     };
   }
 

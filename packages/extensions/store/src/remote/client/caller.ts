@@ -5,7 +5,6 @@ import {
   checkOptions,
   defaultMaxEntryBytes,
   maxTimerMs,
-  newValues,
   oneOf,
   orAborted,
   type Rules,
@@ -164,10 +163,8 @@ export class Caller {
   ): Promise<unknown> {
     const add = (traceContext?: string): Promise<unknown> => {
       if (options?.signal?.aborted) throw toAbortError(options.signal.reason);
-      const { count } = newValues;
       const packed = this.#pack(name, input);
-      const isNew = newValues.count !== count;
-      const call: Call = [name, packed, options?.idempotencyKey, lease, traceContext, isNew];
+      const call: Call = [name, packed, options?.idempotencyKey, lease, traceContext];
       const batcher = this.#batchers[chooseQueue(call, options)];
       return batcher.add(call, this.#getTimeoutMs(options), options?.signal, session?.confirm);
     };
