@@ -3,6 +3,7 @@ import {
   aUint8Array,
   checkArgument,
   objectOrEmpty,
+  quoteStart,
   rule,
   withSource,
 } from "@octopii/common";
@@ -40,7 +41,7 @@ export async function withPutSource<Result>(
   checkArgument(call, "source", source, aSource);
   const expect = (): UploadOptions => {
     validate();
-    expectNoForm(source);
+    expectFileBody(source);
     const size = findSize(source) ?? options.size;
     if (size === undefined) return options;
     expectSizeWithin(size, options.maxBytes);
@@ -73,21 +74,48 @@ function readHeader(source: FileSource, name: string): unknown {
 function findSize(source: FileSource): number | undefined {
   if (ArrayBuffer.isView(source)) return source.length;
   if (isBlob(source)) return source.size;
-  // A middleware may have decompressed an encoded body, and kept the message's headers.
+  // An HTTP client may have decompressed an encoded response, and kept the message's headers.
   if (readHeader(source, "content-encoding") || readHeader(source, "transfer-encoding"))
     return undefined;
   const length = String(readHeader(source, "content-length"));
   return /^\d+$/.test(length) ? Number(length) : undefined;
 }
 
-/** A form's boundaries would become part of the file. A response has no method, and is no form. */
-function expectNoForm(source: FileSource): void {
+/**
+ * Refuses a request whose body is not the file itself. A form's boundaries or a compressed body
+ * would be stored as the content, and the tail of a resumed upload would replace the whole file.
+ * A response has no method and is not checked, because the program chose its range and encoding.
+ */
+function expectFileBody(source: FileSource): void {
   if (typeof objectOrEmpty(source).method !== "string") return;
-  if (!/^multipart\/form-data\b/i.test(String(readHeader(source, "content-type")))) return;
+  const problem = findBodyProblem((name) => String(readHeader(source, name) ?? ""));
+  if (problem === undefined) return;
   throw new CoreError(
     "OCTOPII_INVALID_INPUT",
-    "The request's body is a form, not a file. Pass the file's part, from request.formData() or a parser such as busboy. To store the whole form, pass request.body, or request.iterator() in node:http.",
+    `${problem} To store the body as it is, pass request.body, or request.iterator() in node:http.`,
   );
+}
+
+function findBodyProblem(getHeader: (name: string) => string): string | undefined {
+  if (/^multipart\/form-data\b/i.test(getHeader("content-type")))
+    return "The request's body is a form, not a file. Pass the file's part, from request.formData() or a parser such as busboy.";
+  const range = getHeader("content-range");
+  if (range !== "" && !isWholeRange(range, getHeader("content-length")))
+    return `The request's body is only a part of a file (Content-Range: ${quoteStart(range)}). An upload cannot be resumed, so send the whole file without that header.`;
+  // Of the transfer codings, Node.js decodes only `chunked`.
+  const coding = `${getHeader("content-encoding")},${getHeader("transfer-encoding")}`
+    .split(",")
+    .map((name) => name.trim())
+    .find((name) => !/^(?:identity|chunked|)$/i.test(name));
+  if (coding !== undefined)
+    return `The request's body is encoded with ${quoteStart(coding)}. Send the file unencoded, or pass a stream that decodes it.`;
+  return undefined;
+}
+
+/** `curl -C -` sends such a range. The body is checked against `length`, so that must agree. */
+function isWholeRange(range: string, length: string): boolean {
+  const [, last, size] = /^bytes 0-(\d+)\/(\d+)$/i.exec(range) ?? [];
+  return Number(last) + 1 === Number(size) && length === size;
 }
 
 function getBody(request: Request): ReadableStream<Uint8Array> | null {

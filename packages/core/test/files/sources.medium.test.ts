@@ -44,7 +44,13 @@ describe.each(["follower", "client"])("a source on a %s", (caller) => {
       new Blob([bytes]),
       new File([bytes], "a.bin"),
       post(bytes, { "Content-Length": `${size}` }),
-      post(bytes, { "Content-Length": "1", "Content-Encoding": "gzip" }),
+      post(bytes, { "Content-Encoding": "identity", "Transfer-Encoding": "chunked" }),
+      post(bytes, { "Content-Length": `${size}`, "Content-Range": `bytes 0-${size - 1}/${size}` }),
+      // A response that its HTTP client has decompressed.
+      Object.assign(Readable.from([bytes]), {
+        httpVersion: "1.1",
+        headers: { "content-length": "1", "content-encoding": "gzip" },
+      }),
     ];
     for (const [at, source] of sources.entries()) {
       await run(files.put(`${at}`, source, options));
@@ -94,6 +100,30 @@ describe.each(["follower", "client"])("a source on a %s", (caller) => {
     );
     expect(pull).not.toHaveBeenCalled();
     expect(request.bodyUsed).toBe(false);
+  });
+
+  it("is no request with a part of a file, or with an encoded one", async () => {
+    const { run, files } = await setUp();
+    const refused: [headers: Record<string, string>, text: string][] = [
+      [{ "content-range": "bytes 6-9/10" }, "only a part"],
+      [{ "content-range": "bytes 0-3/10" }, "only a part"],
+      [{ "content-range": "bytes 0-3/*" }, "only a part"],
+      [{ "content-range": "bytes 0-9/10" }, "only a part"],
+      [{ "content-encoding": "gzip" }, '"gzip"'],
+      [{ "content-encoding": "identity, br" }, '"br"'],
+      [{ "transfer-encoding": "gzip, chunked" }, '"gzip"'],
+    ];
+    for (const [extra, text] of refused) {
+      const headers = { "content-length": "4", ...extra };
+      const body = Readable.from([Buffer.from("tail")]);
+      const message = Object.assign(body, { httpVersion: "1.1", method: "PUT", headers });
+      const error = { ...invalid, message: expect.stringContaining(text) };
+      for (const request of [post("tail", headers), message])
+        await expect(files.put("f", request)).rejects.toMatchObject(error);
+    }
+    expect(await run(files.list())).toEqual([]);
+    const encoded = post("tail", { "content-encoding": "gzip" });
+    expect(await run(files.put("f", encoded.body as FileSource))).toMatchObject({ size: 4 });
   });
 
   it("is no used body, form, response or string", async () => {
