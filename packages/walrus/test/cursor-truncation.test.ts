@@ -157,3 +157,36 @@ test.for(["consume", "entries", "tail", "peek"] as const)(
     expect(log.bounds("a").first).toBe(method === "peek" ? 6 : 1);
   },
 );
+
+test("refuses a seek to consumed entries, also while their drop is still queued", async () => {
+  const log = await open({ retention: "consumed" });
+  const cursor = log.cursor("a", "c");
+  await fill(log, "old", 1, 10);
+  await cursor.seek(0);
+  for await (const { index } of cursor.entries()) await cursor.ack(index);
+  const refusal = { code: "OCTOPII_WALRUS_TRUNCATED", details: { topic: "a", from: 6, first: 11 } };
+  await expect(cursor.seek(6)).rejects.toMatchObject(refusal);
+  await fill(log, "new", 11, 12);
+  await expect(cursor.seek(6)).rejects.toMatchObject(refusal);
+  expect(texts(await cursor.consume())).toEqual(numbered("new", 11, 12));
+  await log.close();
+});
+
+test("keeps the entries of a seek that is being stored", async () => {
+  const disk = new CrashDisk();
+  const log = await open({ retention: "consumed" }, disk);
+  const [ahead, behind] = [log.cursor("a", "ahead"), log.cursor("a", "behind")];
+  await fill(log, "old", 1, 10);
+  await ahead.seek(11);
+  const go = hold(disk, "write");
+  const passing = behind.seek(11);
+  await rest(5);
+  const seeking = ahead.seek(6);
+  await rest(5);
+  const truncating = expect(log.truncateFront("a", 11)).rejects.toThrow('"ahead" of topic "a"');
+  go();
+  await Promise.all([passing, seeking, truncating]);
+  await log.append("b", bytes("after any drop"));
+  expect(texts(await ahead.consume())).toEqual(numbered("old", 6, 10));
+  await log.close();
+});

@@ -206,7 +206,7 @@ test("clamps a cursor to its topic on truncation and seek", async () => {
   await log.append("a", payload("5 again"));
   expect(indexes(await cursor.consume())).toEqual([5]);
   await log.truncateFront("a", 6);
-  await cursor.seek(1);
+  await expect(cursor.seek(1)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_TRUNCATED" });
   expect(cursor.position).toBe(6);
   await cursor.seek(99);
   expect(cursor.position).toBe(6);
