@@ -3,14 +3,14 @@ import { CoreError } from "../types/errors.ts";
 
 /**
  * Confirms a read for a remote client. This node may be partitioned and the client can safely try
- * another member, so it fails immediately without a leader, and otherwise uses only half of the
- * deadline.
+ * another member, so it fails immediately without a leader or during a repair, and otherwise uses
+ * only half of the deadline.
  */
 export async function readIndexForClient(
-  raft: Pick<RaftNode<unknown>, "readIndex" | "leaderId">,
+  raft: Pick<RaftNode<unknown>, "readIndex" | "leaderId" | "isRecovering">,
   options: ReadOptions & { readonly timeoutMs: number },
 ): Promise<void> {
-  if (raft.leaderId === 0) throw unconfirmedError();
+  if (raft.leaderId === 0 || raft.isRecovering) throw unconfirmedError();
   try {
     await raft.readIndex({ ...options, timeoutMs: options.timeoutMs / 2 });
   } catch (error) {

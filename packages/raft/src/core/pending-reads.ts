@@ -64,6 +64,10 @@ export class PendingReads {
     this.#forwarded.add(id);
   }
 
+  get forwarded(): ReadonlySet<number> {
+    return this.#forwarded;
+  }
+
   /** @returns whether `id` was waiting for the leader's response. */
   takeForwarded(id: number): boolean {
     return this.#forwarded.delete(id);

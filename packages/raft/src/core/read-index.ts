@@ -10,15 +10,25 @@ const localNode: NodeId = 0;
 
 /**
  * Requests a read index for a local read. A leader uses its lease or a heartbeat round, and a
- * follower queries the leader.
+ * follower queries the leader. A follower that the leader is repairing does so once it has
+ * recovered.
  */
 export function requestRead(raft: RaftState, { id, lease }: ReadRequest): void {
   if (raft.reads.isFull) return rejectRead(raft, localNode, id, "tooManyReads");
   if (raft.role === "leader") return readOnLeader(raft, localNode, id, lease);
-  if (raft.leaderId === 0 || raft.isRecovering) return rejectRead(raft, localNode, id, "noLeader");
+  if (raft.leaderId === 0) return rejectRead(raft, localNode, id, "noLeader");
   raft.reads.addForwarded(id);
+  if (!raft.isRecovering) forwardRead(raft, id, lease);
+}
+
+/** Sends the reads that were waiting for this follower's recovery. */
+export function forwardWaitingReads(raft: RaftState): void {
+  for (const id of raft.reads.forwarded) forwardRead(raft, id, false);
+}
+
+function forwardRead(raft: RaftState, requestId: number, lease: boolean): void {
   const { group, id: from, leaderId: to, currentTerm: term } = raft;
-  raft.send({ type: "ReadIndex", group, from, to, term, requestId: id, lease });
+  raft.send({ type: "ReadIndex", group, from, to, term, requestId, lease });
 }
 
 export function handleReadIndex(
@@ -101,6 +111,8 @@ export function confirmReads(raft: RaftState): void {
 }
 
 export function handleReadIndexResponse(raft: RaftState, message: ReadIndexResponse): void {
+  // The leader may have counted this node's lost data, so the read is sent again after recovery.
+  if (raft.isRecovering) return raft.drop(message, "unexpected");
   if (!raft.reads.takeForwarded(message.requestId)) return raft.drop(message, "unexpected");
   const { requestId: id, index, rejection } = message;
   raft.readyReads.push(

@@ -1,6 +1,7 @@
 import type { Heartbeat, Recover, RecoverResponse } from "../messages.ts";
 import { recoveringIndex } from "../types.ts";
 import type { RaftState } from "./raft-state.ts";
+import { forwardWaitingReads } from "./read-index.ts";
 import { appendOwn, finishRecovery, resumeReplication } from "./replication.ts";
 import { broadcastAppend } from "./send.ts";
 
@@ -38,7 +39,6 @@ export function beginRecovery(raft: RaftState, message: Heartbeat): void {
   const { from, term, commitIndex, acknowledgedIndex = commitIndex } = message;
   raft.nonVotingUntilIndex = recoveringIndex;
   raft.campaignRequested = false;
-  raft.reads.rejectAll(raft.readyReads);
   raft.trace({
     type: "entriesLost",
     leader: from,
@@ -121,4 +121,5 @@ export function handleRecoverResponse(raft: RaftState, message: RecoverResponse)
   // keeps this node from granting a second one.
   if (raft.votedFor === 0) raft.votedFor = leader;
   raft.trace({ type: "recovered", leader, term, index });
+  forwardWaitingReads(raft);
 }

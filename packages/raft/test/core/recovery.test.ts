@@ -114,11 +114,16 @@ describe("a follower that lost acknowledged entries", () => {
     expect(follower.receive(heartbeat)).toMatchObject([{ type: "HeartbeatResponse" }]);
   });
 
-  it("does not request a read index", () => {
+  it("requests a read index only once it has recovered", () => {
     const cluster = loseCommittedEntries();
     cluster.tick(3);
     expect(cluster.at(2).status).toMatchObject({ isRecovering: true, leaderId: 1 });
     expect(cluster.at(2).step({ reads: [{ id: 1, lease: false }] })).toEqual([]);
+    cluster.tick(3);
+    expect(cluster.at(2).reads).toEqual([]);
+    cluster.restart(3);
+    cluster.tick(5);
+    expect(cluster.at(2).reads).toEqual([{ id: 1, index: 5, rejection: null }]);
   });
 
   it("recovers although acknowledgements from before the loss arrive late", () => {
