@@ -53,7 +53,7 @@ const store = defineStore({
     addOnMars: ({ db }) =>
       db.events.set(0, { at: instant, days: [], zoned: onMars }, { ttlMs: 5_000 }),
     setHour: ({ db }, at: Temporal.Instant) => db.hours.set("a", { at }),
-    storeAt: ({ schedule }, [at, name]: [Temporal.Instant | Temporal.PlainDate | number, Name]) =>
+    storeAt: ({ schedule }, [at, name]: [Temporal.Instant | Temporal.ZonedDateTime, Name]) =>
       schedule({ key: name, at }, "store", name),
     misuse({ db, schedule }, option: string) {
       if (option === "ttlMs") db.rows.set("a", 1, { ttlMs: duration as never });
@@ -149,14 +149,16 @@ it("orders an index by instants and by days, and checks the type of a bound", as
   );
 });
 
-it("runs a timer at an instant, or at the start of a day in UTC", async () => {
+it("runs a timer at an instant, or at the start of a day in a time zone", async () => {
   const time = await openTestStore();
   const { commands, queries } = time;
   const tomorrow = new Temporal.Instant(BigInt(time.now()) * 1_000_000n)
-    .toZonedDateTimeISO("UTC")
+    .toZonedDateTimeISO("America/Los_Angeles")
     .add({ days: 2 })
     .startOfDay();
-  await commands.storeAt([tomorrow.toPlainDate(), "plain"]);
+  for (const at of [tomorrow.toPlainDate(), tomorrow.toPlainDateTime()])
+    await expect(commands.storeAt([at as never, "plain"])).rejects.toThrow("toZonedDateTime(");
+  await commands.storeAt([tomorrow, "plain"]);
   await commands.storeAt([tomorrow.toInstant().add({ hours: 1 }), "instant"]);
   await time.advance(tomorrow.epochMilliseconds - time.now() - 1_000);
   expect(await queries.keys()).toEqual([]);

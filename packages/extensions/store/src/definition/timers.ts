@@ -11,8 +11,8 @@ export type TimerOptions = {
 } & (
   | { readonly afterMs: number; readonly at?: undefined }
   | {
-      /** A `Temporal.PlainDate` stands for the start of that day in UTC. */
-      readonly at: number | Date | TemporalValue<"Instant" | "PlainDate">;
+      /** A `Temporal.PlainDate` has no moment, so pass `date.toZonedDateTime(timeZone)`. */
+      readonly at: number | Date | TemporalValue<"Instant" | "ZonedDateTime">;
       readonly afterMs?: undefined;
     }
 );

@@ -164,11 +164,10 @@ export function retryTimer(tx: Transaction, id: string, command: string, key: st
 /** Returns the time of a timer's option `at`, rounded up, or NaN for any other value. */
 function toEpochMs(at: unknown): number {
   const type = getTemporalType(at);
+  if (type === "ZonedDateTime") return toEpochMs((at as Temporal.ZonedDateTime).toInstant());
   if (type === "Instant")
     return (at as Temporal.Instant).round({ smallestUnit: "millisecond", roundingMode: "ceil" })
       .epochMilliseconds;
-  if (type === "PlainDate")
-    return (at as Temporal.PlainDate).toZonedDateTime("UTC").epochMilliseconds;
   return typeof at === "number" || types.isDate(at) ? Math.ceil(Number(at)) : Number.NaN;
 }
 
@@ -177,7 +176,7 @@ const timerRules = {
   reserved: boolean,
   afterMs: rule("a finite number", Number.isFinite),
   at: rule(
-    "a Date, a Temporal.Instant, a Temporal.PlainDate or milliseconds since the epoch",
+    "a Date, milliseconds since the epoch, a Temporal.Instant or a Temporal.ZonedDateTime, such as plainDate.toZonedDateTime(timeZone)",
     (value) => Number.isFinite(toEpochMs(value)),
   ),
 };
