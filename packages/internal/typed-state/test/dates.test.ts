@@ -13,14 +13,15 @@ describe.each([2, 100])("with %i dates", (length) => {
     dates: Array.from({ length }, (_, time) => new Date(time)),
   });
 
-  it("records each setter in a command, and refuses it in a query", () => {
+  it("records each setter in a command, and gives a query its own copy", () => {
     const stored = store(create());
     for (const name of setters) {
       const set = ({ at }: State) => Reflect.get(at, name).call(at, 7);
       const model = create();
       set(model);
       expect(cloneState(applyDelta(stored, record(stored, set)))).toStrictEqual(model);
-      expect(() => readState(stored, (state) => set(state as State))).toThrow("read-only");
+      expect(readState(stored, (state) => set(state as State))).toBe(model.at.getTime());
+      expect(readState(stored, (state) => (state as State).at.getTime())).toBe(5);
     }
     expect(cloneState(stored)).toStrictEqual(create());
   });

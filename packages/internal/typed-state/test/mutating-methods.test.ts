@@ -19,8 +19,12 @@ describe.each([0, 1, 2, 100])("a query on %i items", (length) => {
     },
   );
 
-  it.each(["copyWithin", "fill", "reverse", "set", "sort"])("cannot call %s() of bytes", (name) => {
-    expectRefusal(Buffer.alloc(length), call(name));
+  it("changes only its own copy of bytes", () => {
+    const stored = store({ bytes: Buffer.alloc(length) });
+    const read = (query: (bytes: Buffer) => unknown) =>
+      readState(stored, (view) => query((view as { bytes: Buffer }).bytes));
+    expect(read((bytes) => bytes.fill(1).reverse())).toEqual(Buffer.alloc(length, 1));
+    expect(read((bytes) => bytes)).toEqual(Buffer.alloc(length));
   });
 
   it("cannot delete an index, even a missing one", () => {

@@ -5,13 +5,13 @@ import { TemporalText } from "@octopii/common";
 import type { List } from "../state/list.ts";
 import { refuseChange } from "../state/refuse-change.ts";
 import { StoredBytes } from "../state/stored-bytes.ts";
-import { copyDate, StoredDate } from "../state/stored-date.ts";
+import { StoredDate } from "../state/stored-date.ts";
 import { getKind, type Kind, kinds, Tree } from "../state/stored-value.ts";
 import type { DraftOwner } from "./draft.ts";
 import { KeptView } from "./kept-view.ts";
-import { createKeyedView, findLostWrite, findNamedProperty } from "./keyed-views.ts";
+import { createKeyedView, findLostWrite } from "./keyed-views.ts";
 import { ListDraft } from "./list-draft.ts";
-import { checkLoans, Loan, openLoan } from "./loan.ts";
+import { checkLoans, DateLoan, Loan, openLoan } from "./loan.ts";
 import { openTemporal } from "./open-temporal.ts";
 import { createArrayView, createObjectView } from "./proxy-views.ts";
 import { createRowViews } from "./row-views.ts";
@@ -48,32 +48,6 @@ class QueriedList extends ListDraft {
   }
 }
 
-class DateLoan extends Loan<Date> {
-  protected create(): object {
-    return copyDate(this.stored);
-  }
-
-  protected isIntact(date: Date): boolean {
-    return date.getTime() === this.stored.getTime() && findNamedProperty(date) === undefined;
-  }
-}
-
-/** These leave some contents as they are, such as a single byte, which `isIntact` cannot notice. */
-const mutatingByteMethods = ["copyWithin", "fill", "reverse", "set", "sort"];
-const refusal = { value: Object.freeze((): never => refuseChange()) };
-
-class BytesLoan extends Loan<StoredBytes> {
-  protected create(): object {
-    const bytes = this.stored.copy();
-    for (const name of mutatingByteMethods) Object.defineProperty(bytes, name, refusal);
-    return bytes;
-  }
-
-  protected isIntact(bytes: Uint8Array): boolean {
-    return this.stored.matches(bytes);
-  }
-}
-
 class KeyedLoan extends Loan {
   protected create(): object {
     return createKeyedView(new QueriedTable(this.stored, getKind(this.stored) as Kind));
@@ -88,13 +62,11 @@ class KeyedLoan extends Loan {
  * The running query's byte arrays, by their parents and keys. One stored byte array may be in
  * several places, each of which needs its own copy. A kept copy would also double their memory.
  */
-const byteLoans = new Map<object, Map<unknown, object>>();
+const byteCopies = new Map<object, Map<unknown, Uint8Array>>();
 
-function openBytes(stored: StoredBytes, parent: object, key: unknown): unknown {
-  const siblings = byteLoans.get(parent) ?? new Map<unknown, object>();
-  byteLoans.set(parent, siblings);
-  if (!siblings.has(key)) siblings.set(key, new BytesLoan(stored).toHandle());
-  return openLoan(siblings.get(key));
+function openBytes(stored: StoredBytes, parent: object, key: unknown): Uint8Array {
+  const siblings = byteCopies.getOrInsertComputed(parent, () => new Map());
+  return siblings.getOrInsertComputed(key, () => stored.copy());
 }
 
 const createRowView = createRowViews(openChild);
@@ -122,12 +94,12 @@ function openChild(stored: object, parent: object, key: unknown): unknown {
 
 /**
  * Calls `read` with a read-only view of a stored state.
- * @throws {TypeError} if `read` writes to any part of the view.
+ * @throws {TypeError} if `read` writes to the view, except to its copy of a date or of bytes.
  */
 export function readState<Result>(state: object, read: (view: object) => Result): Result {
   try {
     return checkLoans(() => read(openChild(state, state, undefined) as object));
   } finally {
-    if (byteLoans.size > 0) byteLoans.clear();
+    if (byteCopies.size > 0) byteCopies.clear();
   }
 }

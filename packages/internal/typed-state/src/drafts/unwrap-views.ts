@@ -1,6 +1,7 @@
 import { types } from "node:util";
 import { addNativeChild, createNative } from "../state/native-collection.ts";
 import { holdsBytes, Tree } from "../state/stored-value.ts";
+import { hasChangedDate } from "./loan.ts";
 import { findStoredRow } from "./row-views.ts";
 import { findDraft } from "./scope.ts";
 
@@ -15,6 +16,8 @@ const maxDepth = 8;
  */
 export function unwrapViews(result: unknown, maxItems: number): unknown {
   if (typeof result !== "object" || result === null) return result;
+  // The stored row would undo the query's change of its date.
+  if (hasChangedDate()) return result;
   const unwrapper = new Unwrapper(maxItems);
   const unwrapped = unwrapper.unwrap(result, 0);
   return unwrapper.itemsLeft < 0 ? result : unwrapped;
