@@ -19,7 +19,7 @@ import {
 } from "@octopii/rpc";
 import type { Consistency } from "../types/call-options.ts";
 import type { FileInfo, PurgedUploads, PutProgress } from "../types/files.ts";
-import { type FileContent, type FileRecord, isFileContent } from "./file-entry.ts";
+import { type FileContent, type FileRecord, isFileContent, isFileId } from "./file-entry.ts";
 import { defineCborMethod, defineNullaryMethod } from "./methods.ts";
 
 /** A frame has this much room beyond `maxEntryBytes`. */
@@ -206,6 +206,27 @@ export const copyMethod: StreamMethod<CopyRequest, Uint8Array> = defineStream("o
   },
   cancelOnClose: true,
 });
+
+/** The IDs and sizes of a pack's members, in their order. */
+export type PackList = readonly [ids: string[], sizes: number[]];
+
+function checkIds(value: unknown): readonly string[] {
+  if (Array.isArray(value) && value.every(isFileId)) return value;
+  throw new TypeError("The list of files is malformed.");
+}
+
+/**
+ * Streams each of a member's packs that has one of these files: its list, and then its members'
+ * bytes, which the receiver must verify. Release 0.1.0 lacks this method.
+ */
+export const packsMethod: StreamMethod<readonly string[], PackList | Uint8Array> = defineStream(
+  "octopii.file-packs",
+  {
+    request: cborCodec({ check: checkIds }),
+    response: createContentCodec<PackList>(),
+    cancelOnClose: true,
+  },
+);
 
 /** Returns whether a member has applied an index, and holds every file up to it. */
 export const holdsAllMethod: Method<number, boolean> = defineCborMethod("octopii.file-holds-all");

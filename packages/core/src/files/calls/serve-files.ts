@@ -17,8 +17,10 @@ import {
   missingFilesMethod,
   type OpenRequest,
   openFileMethod,
+  type PackList,
   type PutReply,
   type PutRequest,
+  packsMethod,
   putFileMethod,
 } from "../../protocol/file-methods.ts";
 import { refPrefix, uploadName } from "../../protocol/file-ref.ts";
@@ -79,6 +81,11 @@ export function serveFiles(node: FileParts): FileBackend {
   );
   router.handleStream<CopyRequest, Uint8Array | HandOver>(copyMethod, (requests, { signal }) =>
     respond(requests, (request) => keeper.sender.send(keeper.reader.readOwn(request), signal)),
+  );
+  router.handleStream<readonly string[], PackList | Uint8Array | HandOver>(
+    packsMethod,
+    (requests, { signal }) =>
+      respond(requests, (ids) => keeper.sender.send(keeper.packFetcher.readPacks(ids), signal)),
   );
   router.handle(holdMethod, (request) => keeper.hold(request).catch(throwRpcError));
   router.handle(holdsAllMethod, (index) => keeper.holdsAll(config.id, index, { timeoutMs: 0 }));

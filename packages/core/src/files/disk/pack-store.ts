@@ -4,9 +4,18 @@ import { getErrorCode, ifMissing, readU32, writeU32 } from "@octopii/common";
 import type { File, FileSystem } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
 import type { FileContent } from "../../protocol/file-entry.ts";
+import type { PackList } from "../../protocol/file-methods.ts";
 import type { CopyStore } from "./copy-store.ts";
 import type { FolderSyncer } from "./folder-syncer.ts";
 
+/** These two limits bound what the removal of one file rewrites. */
+export const maxPackBytes: number = 256 * 1024;
+export const maxPackMembers = 256;
+/** A start opens every pack, but no ordinary copy, so fewer files get a copy each. */
+export const minPackMembers = 4;
+
+/** Reading this much between two members costs less than a second read. */
+const maxSkippedBytes = 32 * 1024;
 /** The packs that a start reads, or a removal rewrites, at once. */
 const maxConcurrentPacks = 4;
 /** The packs that a compaction rewrites although most of their members remain. */
@@ -18,8 +27,12 @@ export interface PackMember {
   readonly bytes: Uint8Array;
 }
 
-/** The IDs and sizes of the members, in their order. */
-type PackList = readonly [ids: string[], sizes: number[]];
+/** Where a member's bytes are in its pack. */
+interface Place {
+  readonly id: string;
+  readonly start: number;
+  readonly end: number;
+}
 
 interface Pack {
   readonly path: string;
@@ -56,6 +69,8 @@ export class PackStore {
   readonly #dirty = new Map<Pack, { index: Index; readonly ids: Set<string> }>();
   /** The size of each pack's file, by its path. */
   readonly #sizes = new Map<string, number>();
+  /** The packs that are being read. A rewrite replaces the list, so later reads open the new file. */
+  readonly #opened = new Map<PackList, { readonly file: Promise<File>; readers: number }>();
   #bytes = 0;
 
   constructor(copies: CopyStore) {
@@ -123,11 +138,36 @@ export class PackStore {
       const { rewrite } = pack;
       await rewrite;
       const bytes = Buffer.allocUnsafeSlow(size);
-      const start = listMembers(pack.list).find((member) => member.id === id)?.start ?? 0;
-      const length = await this.#withPack(pack.path, (file) => file.read(bytes, start));
+      const start = locateMember(pack.list, id);
+      const length = await this.#withSharedPack(pack, (file) => file.read(bytes, start));
       if (length === size && hash("sha256", bytes, "hex") === checksum) return bytes;
       if (pack.rewrite === rewrite) throw new Error(`${id} in ${pack.path} is damaged.`);
     }
+  }
+
+  /**
+   * Yields those of `ids` that are in a pack, one pack at a time, and opens each pack once. It skips
+   * a pack that it cannot read. The bytes are views, and are not verified: damage or a concurrent
+   * rewrite can make them wrong. The caller checks them, and uses {@link read} for the rest.
+   */
+  async *readMany(ids: Iterable<string>): AsyncGenerator<PackMember[], void, void> {
+    const wanted = new Set(ids);
+    for (const pack of this.#findPacks(wanted)) {
+      await pack.rewrite;
+      const places = listMembers(pack.list).filter(({ id }) => wanted.has(id));
+      const read = (file: File): Promise<PackMember[]> => readMembers(file, places);
+      const members = await this.#withSharedPack(pack, read).catch(() => []);
+      if (members.length > 0) yield members;
+    }
+  }
+
+  /** Returns all members of the packs that have one of `ids`, except the removed ones. */
+  listNeighbors(ids: Iterable<string>): string[] {
+    return [...this.#findPacks(ids)].flatMap(({ list }) => list[0].filter((id) => this.has(id)));
+  }
+
+  #findPacks(ids: Iterable<string>): Set<Pack> {
+    return new Set(Iterator.from(ids).flatMap((id) => this.#packs.get(id)?.slice(0, 1) ?? []));
   }
 
   /**
@@ -236,6 +276,24 @@ export class PackStore {
     return use(file).finally(() => file.close().catch(ignore));
   }
 
+  /** Concurrent reads share a file descriptor, which the last one closes. */
+  async #withSharedPack<Result>(
+    { path, list }: Pack,
+    use: (file: File) => Promise<Result>,
+  ): Promise<Result> {
+    const open = () => ({ file: this.#fileSystem.open(path, { mode: "read" }), readers: 0 });
+    const opened = this.#opened.getOrInsertComputed(list, open);
+    opened.readers++;
+    try {
+      return await use(await opened.file);
+    } finally {
+      if (--opened.readers === 0) {
+        this.#opened.delete(list);
+        await opened.file.then((file) => file.close()).catch(ignore);
+      }
+    }
+  }
+
   async #unlink(path: string): Promise<void> {
     await this.#fileSystem.remove(path).catch(ifMissing(undefined));
     this.#setSize(path, 0);
@@ -255,14 +313,44 @@ const toList = (members: readonly PackMember[]): PackList => [
   members.map(({ bytes }) => bytes.length),
 ];
 
-function listMembers(list: PackList): { id: string; start: number; end: number }[] {
+const firstOffsets = new WeakMap<PackList, number>();
+
+/** Returns the offset of the first member, which follows the list's JSON. */
+const locateFirst = (list: PackList): number =>
+  firstOffsets.getOrInsertComputed(list, () => frameBytes + JSON.stringify(list).length);
+
+function locateMember(list: PackList, id: string): number {
   const [ids, sizes] = list;
-  let end = frameBytes + JSON.stringify(list).length;
+  let start = locateFirst(list);
+  for (let at = ids.indexOf(id) - 1; at >= 0; at--) start += sizes[at] as number;
+  return start;
+}
+
+function listMembers(list: PackList): Place[] {
+  const [ids, sizes] = list;
+  let end = locateFirst(list);
   return ids.map((id, at) => {
     const start = end;
     end += sizes[at] as number;
     return { id, start, end };
   });
+}
+
+/** Reads members in ascending order, with one call for those that are close together. */
+async function readMembers(pack: File, places: readonly Place[]): Promise<PackMember[]> {
+  const members: PackMember[] = [];
+  let first = 0;
+  for (const [at, { end }] of places.entries()) {
+    if ((places[at + 1]?.start ?? Infinity) - end <= maxSkippedBytes) continue;
+    const { start } = places[first] as Place;
+    // The end of a short pack stays zero, because the bytes may be sent to another member.
+    const bytes = new Uint8Array(end - start);
+    await pack.read(bytes, start);
+    for (const one of places.slice(first, at + 1))
+      members.push({ id: one.id, bytes: bytes.subarray(one.start - start, one.end - start) });
+    first = at + 1;
+  }
+  return members;
 }
 
 /** Returns the first intact one of a pack's two lists, or null. */

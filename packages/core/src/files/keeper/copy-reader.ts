@@ -1,6 +1,7 @@
 import { getErrorCode, getErrorMessage, linkSignals, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
+import type { StreamMethod } from "@octopii/rpc";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
 import { toCallerError } from "../../protocol/error-mapping.ts";
 import type { FileContent } from "../../protocol/file-entry.ts";
@@ -100,7 +101,9 @@ export class CopyReader {
         const request = { id, size, checksum, start, end, isBulk };
         try {
           const chunks =
-            member === ownId ? this.readOwn(request) : this.#fetch(member, request, signal);
+            member === ownId
+              ? this.readOwn(request)
+              : this.stream(member, copyMethod, request, signal);
           for await (const chunk of chunks) {
             signal?.throwIfAborted();
             failures.clear();
@@ -185,7 +188,13 @@ export class CopyReader {
     }
   }
 
-  async *#fetch(member: NodeId, request: CopyRequest, signal: AbortSignal | undefined): Bytes {
+  /** Streams the response of another member, and fails if that stops sending. */
+  async *stream<Request, Response>(
+    member: NodeId,
+    method: StreamMethod<Request, Response>,
+    request: Request,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<Response, void, void> {
     const { scheduler, memberCalls } = this.#host;
     const stop = new AbortController();
     const unlink = linkSignals(stop, signal);
@@ -199,7 +208,7 @@ export class CopyReader {
       signal?.throwIfAborted();
       // These streams may be many and long, so they stay out of the slots of forwarded commands.
       const calls = memberCalls.forServices;
-      for await (const chunk of calls.streamNow(member, copyMethod, [request], stop.signal)) {
+      for await (const chunk of calls.streamNow(member, method, [request], stop.signal)) {
         timer.cancel();
         yield chunk;
         timer = watch();

@@ -37,6 +37,7 @@ import { CopySender } from "./copy-sender.ts";
 import type { LogRoom } from "./log-room.ts";
 import { LoggedFiles } from "./logged-files.ts";
 import { type MissingFile, MissingFiles } from "./missing-files.ts";
+import { PackFetcher } from "./pack-fetcher.ts";
 import { Packer } from "./packer.ts";
 
 /** How long `hold` waits before it responds with its progress. */
@@ -76,6 +77,7 @@ export class FileKeeper implements Feature {
   readonly copies: CopyStore;
   readonly packs: PackStore;
   readonly packer: Packer;
+  readonly packFetcher: PackFetcher;
   readonly logRoom: LogRoom;
   readonly cleaner: CopyCleaner;
   readonly reader: CopyReader;
@@ -119,6 +121,7 @@ export class FileKeeper implements Feature {
     this.copies = new CopyStore({ directory, minFreeBytes, fileSystem });
     this.packs = new PackStore(this.copies);
     this.packer = new Packer(host, this);
+    this.packFetcher = new PackFetcher(host, this, this.#missing);
     this.logRoom = logRoom;
     this.#logged = new LoggedFiles(host, this);
     this.cleaner = new CopyCleaner(this.#catalog, this.copies, this.packs);
@@ -442,7 +445,7 @@ export class FileKeeper implements Feature {
     if (this.#catalog.isGone(file.id)) throw createGoneError();
     const queued = this.packer.peek(file.id);
     if (queued !== undefined) return this.packer.add(file, queued, "later");
-    if (this.#mayPack(file)) return this.#fetchIntoPack(file);
+    if (this.mayPack(file)) return this.#fetchIntoPack(file);
     await (this.#transfers.get(file.id)?.done ??
       this.#store(file.id, (transfer) => {
         const { signal } = transfer.stop;
@@ -454,7 +457,7 @@ export class FileKeeper implements Feature {
   }
 
   /** The repair of a damaged copy is never packed, so that it takes precedence over that copy. */
-  #mayPack({ id, size }: HoldRequest): boolean {
+  mayPack({ id, size }: HoldRequest): boolean {
     if (size > maxLoggedBytes || this.hasCopy(id) || this.#transfers.has(id)) return false;
     const isPublished = this.#catalog.get(id) !== undefined && !this.#catalog.isStaged(id);
     return isPublished && this.#host.group.addressBook.version.current >= packVersion;
@@ -504,6 +507,7 @@ export class FileKeeper implements Feature {
     const isLarge = file.size > largeFileBytes;
     missing.dueRound = Infinity;
     try {
+      await this.packFetcher.prefetch(missing);
       if (isLarge) await this.#largeFetches.acquire(this.closed);
       await this.#fetch(file).finally(() => isLarge && this.#largeFetches.release());
       this.#lacksSpace = false;

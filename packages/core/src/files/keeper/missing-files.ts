@@ -24,6 +24,10 @@ export class MissingFiles {
     return this.#byId.has(id);
   }
 
+  get(id: string): MissingFile | undefined {
+    return this.#byId.get(id);
+  }
+
   /** A live iterator, which also reaches the files that are added later. */
   values(): IterableIterator<MissingFile> {
     return this.#byId.values();

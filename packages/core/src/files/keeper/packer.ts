@@ -3,15 +3,16 @@ import { copyBytes } from "@octopii/common";
 import type { Random, Timer } from "@octopii/interfaces";
 import type { FileContent } from "../../protocol/file-entry.ts";
 import type { CopyStore } from "../disk/copy-store.ts";
-import type { PackMember, PackStore } from "../disk/pack-store.ts";
+import {
+  maxPackBytes,
+  maxPackMembers,
+  minPackMembers,
+  type PackMember,
+  type PackStore,
+} from "../disk/pack-store.ts";
 import type { FilesHost } from "../files-host.ts";
 import type { CopyCleaner } from "./copy-cleaner.ts";
 
-/** These two limits bound what the removal of one file rewrites. */
-const maxPackBytes = 256 * 1024;
-const maxPackMembers = 256;
-/** A start opens every pack, but no ordinary copy, so fewer files get a copy each. */
-const minPackMembers = 4;
 /** No put waits for a copy of a file that is in the log, so its pack may wait to fill up. */
 const lingerMs = 50;
 const maxQueuedBytes = 16 * 1024 * 1024;

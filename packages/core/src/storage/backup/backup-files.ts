@@ -1,6 +1,8 @@
-import { createHash } from "node:crypto";
+import { createHash, hash } from "node:crypto";
 import { ChunkReader, concatBytes, getErrorMessage } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
+import type { Chunks } from "../../files/disk/copy-store.ts";
+import type { PackStore } from "../../files/disk/pack-store.ts";
 import type { FileContent, FileRecord } from "../../protocol/file-entry.ts";
 import type { BackupFiles } from "../../types/backup.ts";
 
@@ -12,6 +14,14 @@ const blockMark = 0x0f;
 const lostMark = 0xf0;
 /** Keeps the description of a backup within one message. */
 const maxLostNames = 100;
+/**
+ * The catalog's order is not that of the packs, so a backup reads the packed files of a whole batch
+ * before it writes them. It opens a pack once for each batch that has one of its members.
+ */
+const maxBatchBytes = 16 * 1024 * 1024;
+const maxBatchFiles = 8_192;
+/** The size of each read of a backup. */
+const readAheadBytes = 1024 * 1024;
 
 /** Ends the blocks of a file whose bytes no longer exist. */
 export class LostFileError extends Error {}
@@ -32,12 +42,12 @@ export async function* splitFile(
   maxBytes: number,
 ): AsyncGenerator<Uint8Array, void, void> {
   const reader = new ChunkReader(chunks);
-  const hash = createHash("sha256");
+  const sha256 = createHash("sha256");
   try {
     for (let left = size; left > 0; left -= maxBytes) {
       const block = await reader.expect(Math.min(maxBytes, left));
-      hash.update(block);
-      if (left <= maxBytes && hash.digest("hex") !== checksum)
+      sha256.update(block);
+      if (left <= maxBytes && sha256.digest("hex") !== checksum)
         throw new Error("its checksum does not match");
       yield block;
     }
@@ -49,25 +59,75 @@ export async function* splitFile(
 /**
  * Yields what follows a backup's snapshot.
  * @param read - If it throws a {@link LostFileError}, the file's name is added to `lost`.
+ * @param packs - `read` is called only for the files that are not intact in these.
  */
 export async function* encodeFiles(
   files: readonly FileRecord[],
   read: (file: FileRecord) => AsyncIterable<Uint8Array>,
   lost: string[],
+  packs?: Pick<PackStore, "has" | "readMany">,
 ): AsyncGenerator<Uint8Array, void, void> {
-  for (const file of files)
-    try {
-      for await (const block of splitFile(file, read(file), blockBytes))
-        yield concatBytes([Uint8Array.of(blockMark), block]);
-    } catch (error) {
-      if (!(error instanceof LostFileError)) throw error;
-      lost.push(file.name);
-      yield Uint8Array.of(lostMark);
+  const mark = Uint8Array.of(blockMark);
+  /** The blocks of consecutive packed files, which share a message and a write. */
+  const parts: Uint8Array[] = [];
+  let partBytes = 0;
+  for await (const batch of readBatches(files, packs))
+    for (const { file, bytes } of batch) {
+      if (partBytes > 0 && (bytes === undefined || partBytes + bytes.length > blockBytes)) {
+        yield concatBytes(parts.splice(0));
+        partBytes = 0;
+      }
+      if (bytes !== undefined) {
+        parts.push(mark, bytes);
+        partBytes += 1 + bytes.length;
+        continue;
+      }
+      try {
+        for await (const block of splitFile(file, read(file), blockBytes))
+          yield concatBytes([mark, block]);
+      } catch (error) {
+        if (!(error instanceof LostFileError)) throw error;
+        lost.push(file.name);
+        yield Uint8Array.of(lostMark);
+      }
     }
+  if (partBytes > 0) yield concatBytes(parts);
 }
 
-/** Receives the verified bytes of a file, and must read them to the end. */
-export type FileConsumer = (file: FileRecord, chunks: AsyncIterable<Uint8Array>) => Promise<void>;
+interface BatchedFile {
+  readonly file: FileRecord;
+  /** The verified content, if the file is intact in a pack. */
+  bytes?: Uint8Array;
+}
+
+/** Yields the files that have blocks, in their order. */
+async function* readBatches(
+  files: readonly FileRecord[],
+  packs: Pick<PackStore, "has" | "readMany"> | undefined,
+): AsyncGenerator<Iterable<BatchedFile>, void, void> {
+  for (let at = 0; at < files.length;) {
+    const batch = new Map<string, BatchedFile>();
+    const end = Math.min(files.length, at + maxBatchFiles);
+    for (let packedBytes = 0; at < end && packedBytes < maxBatchBytes; at++) {
+      const file = files[at] as FileRecord;
+      if (file.size > 0) batch.set(file.id, { file });
+      if (packs?.has(file.id)) packedBytes += file.size;
+    }
+    for await (const members of packs?.readMany(batch.keys()) ?? [])
+      for (const { id, bytes } of members) {
+        const one = batch.get(id) as BatchedFile;
+        // A view would keep the skipped bytes around it in memory too.
+        if (isIntact(one.file, bytes)) one.bytes = Buffer.from(bytes);
+      }
+    yield batch.values();
+  }
+}
+
+const isIntact = ({ checksum }: FileContent, bytes: Uint8Array): boolean =>
+  hash("sha256", bytes, "hex") === checksum;
+
+/** Receives the verified bytes of a file, and must read them to the end. It may keep them. */
+export type FileConsumer = (file: FileRecord, chunks: Chunks) => Promise<void>;
 
 /** Reads the files from `start` to the end of a backup. Throws if they are damaged. */
 export async function decodeFiles(
@@ -77,15 +137,26 @@ export async function decodeFiles(
   consume: FileConsumer,
 ): Promise<BackupFiles> {
   let position = start;
+  /** What has been read from `position` on. */
+  let ahead: Uint8Array = new Uint8Array(0);
+  function take(length: number): Uint8Array {
+    const taken = ahead.subarray(0, length);
+    ahead = ahead.subarray(length);
+    position += taken.length;
+    return taken;
+  }
   async function* readBlocks({ size }: FileRecord): AsyncGenerator<Uint8Array, void, void> {
     for (let left = size; left > 0; left -= blockBytes) {
-      const block = new Uint8Array(1 + Math.min(blockBytes, left));
-      const length = await backup.read(block, position);
-      position += block[0] === lostMark ? 1 : length;
-      if (block[0] === lostMark) throw new LostFileError();
-      if (length < block.length) throw new Error("the backup is truncated");
-      if (block[0] !== blockMark) throw new Error("a block is corrupt");
-      yield block.subarray(1);
+      const length = Math.min(blockBytes, left);
+      if (ahead.length <= length) {
+        const buffer = Buffer.allocUnsafeSlow(readAheadBytes);
+        ahead = buffer.subarray(0, await backup.read(buffer, position));
+      }
+      const [mark] = take(1);
+      if (mark === lostMark) throw new LostFileError();
+      if (ahead.length < length) throw new Error("the backup is truncated");
+      if (mark !== blockMark) throw new Error("a block is corrupt");
+      yield take(length);
     }
   }
   async function* readFile(file: FileRecord): AsyncGenerator<Uint8Array, void, void> {
@@ -97,9 +168,15 @@ export async function decodeFiles(
       throw new Error(problem, { cause });
     }
   }
+  /** Takes an intact file of one block that has been read ahead, which needs no stream. */
+  function takeWhole(file: FileRecord): Chunks | undefined {
+    const { size } = file;
+    if (size === 0 || size > blockBytes || ahead[0] !== blockMark) return undefined;
+    return isIntact(file, ahead.subarray(1, 1 + size)) ? [take(1 + size).subarray(1)] : undefined;
+  }
   const lost: string[] = [];
   for (const file of files)
-    await consume(file, readFile(file)).catch((error: unknown) => {
+    await consume(file, takeWhole(file) ?? readFile(file)).catch((error: unknown) => {
       if (!(error instanceof LostFileError)) throw error;
       lost.push(file.name);
     });

@@ -1,0 +1,143 @@
+import { ChunkReader, concatBytes } from "@octopii/common";
+import type { NodeId } from "@octopii/interfaces";
+import { listMembers } from "@octopii/raft";
+import { type FileRecord, getStageIndex } from "../../protocol/file-entry.ts";
+import { type PackList, packsMethod } from "../../protocol/file-methods.ts";
+import { minPackMembers, type PackMember, type PackStore } from "../disk/pack-store.ts";
+import type { FilesHost } from "../files-host.ts";
+import type { CopyReader } from "./copy-reader.ts";
+import type { MissingFile, MissingFiles } from "./missing-files.ts";
+import type { Packer } from "./packer.ts";
+
+/** The IDs in one request, which must fit in the smallest frame. */
+const maxRequestedFiles = 1_024;
+/** The missing files that the search for those IDs checks in one turn. */
+const maxCheckedFiles = 8_192;
+/** The received packs that may wait for the disk. */
+const maxUnsavedPacks = 8;
+
+interface PackFetcherOwner {
+  readonly packs: PackStore;
+  readonly packer: Packer;
+  readonly reader: CopyReader;
+  /** Aborts when the node closes. */
+  readonly closed: AbortSignal;
+  load(): Promise<void>;
+  mayPack(file: FileRecord): boolean;
+}
+
+/**
+ * Copies small files between members a pack at a time, because a call for each costs far more than
+ * its bytes. A snapshot lists the files by name, and a pack has them in the order of their puts. A
+ * member therefore responds with whole packs, so that later requests do not need them again.
+ *
+ * This only saves work. The keeper fetches on its own each file that is still missing afterwards,
+ * which also reports damage and losses. That covers a member whose release lacks `packsMethod`.
+ */
+export class PackFetcher {
+  readonly #host: FilesHost;
+  readonly #owner: PackFetcherOwner;
+  readonly #missing: MissingFiles;
+  readonly #requested = new WeakSet<MissingFile>();
+  /** The missing files that no search has reached yet. */
+  #unchecked: Iterator<MissingFile, undefined> | null = null;
+  #running: Promise<void> | null = null;
+
+  constructor(host: FilesHost, owner: PackFetcherOwner, missing: MissingFiles) {
+    this.#host = host;
+    this.#owner = owner;
+    this.#missing = missing;
+  }
+
+  /** Tries once to fetch a small file together with other missing ones. Never rejects. */
+  async prefetch(first: MissingFile): Promise<void> {
+    const { compactedIndex } = this.#host.group.raft.status();
+    // A file whose entry is still in the log needs no other member.
+    const isWanted = (one: MissingFile): boolean =>
+      !this.#requested.has(one) &&
+      getStageIndex(one.file.id) <= compactedIndex &&
+      this.#owner.mayPack(one.file);
+    if (!this.#owner.mayPack(first.file)) return;
+    while (this.#running !== null) await this.#running;
+    if (!isWanted(first)) return;
+    const wanted = new Set([first]);
+    this.#unchecked ??= this.#missing.values();
+    for (let count = 0; count < maxCheckedFiles && wanted.size < maxRequestedFiles; count++) {
+      const { value } = this.#unchecked.next();
+      if (value === undefined) {
+        this.#unchecked = null;
+        break;
+      }
+      if (isWanted(value)) wanted.add(value);
+    }
+    for (const one of wanted) this.#requested.add(one);
+    this.#running = this.#fetch([...wanted].map(({ file }) => file.id));
+    await this.#running;
+    this.#running = null;
+  }
+
+  /** Handles `packsMethod`. */
+  async *readPacks(ids: readonly string[]): AsyncGenerator<PackList | Uint8Array, void, void> {
+    const { packs } = this.#owner;
+    await this.#owner.load();
+    for await (const members of packs.readMany(packs.listNeighbors(ids))) {
+      yield [members.map(({ id }) => id), members.map(({ bytes }) => bytes.length)];
+      yield concatBytes(members.map(({ bytes }) => bytes));
+    }
+  }
+
+  async #fetch(ids: readonly string[]): Promise<void> {
+    const { config, group, logger } = this.#host;
+    for (const member of listMembers(group.raft.status().configuration)) {
+      const remaining = ids.filter((id) => this.#missing.has(id));
+      if (remaining.length < minPackMembers) return;
+      if (member === config.id) continue;
+      await this.#fetchFrom(member, remaining).catch((error: unknown) =>
+        logger.debug({ member, error }, "Failed to fetch packs of small files"),
+      );
+    }
+  }
+
+  async #fetchFrom(member: NodeId, ids: readonly string[]): Promise<void> {
+    const { reader, closed } = this.#owner;
+    const saves: Promise<boolean>[] = [];
+    try {
+      for await (const members of decodePacks(reader.stream(member, packsMethod, ids, closed))) {
+        saves.push(this.#save(members));
+        if (saves.length > maxUnsavedPacks && !(await saves.shift())) return;
+      }
+    } finally {
+      await Promise.all(saves);
+    }
+  }
+
+  /**
+   * The packer verifies each file's SHA-256. Resolves with false if it has refused all of them, as
+   * it does on a full disk.
+   */
+  async #save(members: readonly PackMember[]): Promise<boolean> {
+    const saves = members.flatMap(({ id, bytes }) => {
+      const file = this.#missing.get(id)?.file;
+      return file && this.#owner.mayPack(file) ? this.#owner.packer.add(file, bytes, "later") : [];
+    });
+    const results = await Promise.allSettled(saves);
+    return results.length === 0 || results.some(({ status }) => status === "fulfilled");
+  }
+}
+
+async function* decodePacks(
+  messages: AsyncGenerator<PackList | Uint8Array, void, void>,
+): AsyncGenerator<PackMember[], void, void> {
+  // The reader takes the messages that follow a list, until it has the bytes of all members.
+  const reader = new ChunkReader(messages as AsyncIterable<Uint8Array>);
+  for await (const list of messages) {
+    const [ids, sizes] = list as PackList;
+    const bytes = await reader.expect(sizes.reduce((sum, size) => sum + size, 0));
+    let end = 0;
+    yield ids.map((id, at) => {
+      const start = end;
+      end += sizes[at] as number;
+      return { id, bytes: bytes.subarray(start, end) };
+    });
+  }
+}
