@@ -163,7 +163,7 @@ it("raises the format of a backup's log objects with the cluster's version", () 
   simulate(async (world) => {
     const recorded = readFixture("7c2178c4/hand-written-node-with-directory");
     let process = spawn(world, 1, new Map([...recorded, ...unpackMessages(recorded)]));
-    for (const maxClusterVersion of [1, 2, 3]) {
+    for (const maxClusterVersion of [1, 2, 3, 4]) {
       process = process.restart();
       const stateMachine = handWrittenTable.create();
       const node = await startNode(
@@ -172,7 +172,7 @@ it("raises the format of a backup's log objects with the cluster's version", () 
         { stateMachine, continuousBackup, maxClusterVersion },
       );
       await sleep(world, 5_000);
-      // A command would wait for version 2.
+      // A command needs version 2.
       await node.revokeCertificate(`B${maxClusterVersion}`, { skipChecksum: true });
       await node.close();
       const disk = copyDisk(process);

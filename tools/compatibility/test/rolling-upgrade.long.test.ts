@@ -13,11 +13,7 @@ import { findBaseline } from "../upgrade/find-baseline.ts";
 import { installRelease } from "../upgrade/install-release.ts";
 import { LedgerLoad } from "../upgrade/ledger-load.ts";
 import { MixedCluster } from "../upgrade/mixed-cluster.ts";
-import {
-  expectHandlersWait,
-  expectInputWaits,
-  expectOnlyNewClientReads,
-} from "../upgrade/new-values.ts";
+import { expectNewValues } from "../upgrade/new-values.ts";
 import { ReleaseProcess, runCli, startLedger } from "../upgrade/release-process.ts";
 
 /** A backup, and the number of rows that had been acknowledged before it was taken. */
@@ -64,7 +60,7 @@ it.for(["typed", "store", "lmdb"])(
 
     /** Kills a leader while the clients and a follower have many commands in flight. */
     async function crashDuringBursts(leader: number, follower: number): Promise<void> {
-      // This client has yet to learn the cluster's version, which it needs to order its commands.
+      // This client has yet to open its session.
       const freshClient = new ReleaseProcess(oldRelease, "fresh client");
       await freshClient.call("connect", kind, addresses, secret);
       const callers = [freshClient, oldClient, newClient, cluster.getNode(follower)];
@@ -96,7 +92,7 @@ it.for(["typed", "store", "lmdb"])(
       const node = await startLedger(newRelease, kind, options);
       await load.expectRows(node, rows);
       await files.expectFiles(node);
-      await load.waitFor("version 3", async () => (await node.getStatus()).clusterVersion === 3);
+      await load.waitFor("version 4", async () => (await node.getStatus()).clusterVersion === 4);
       expect(await node.call("append", [{}])).toBeGreaterThanOrEqual(rows);
       if (load.hasKey) await load.appendWithKey(node);
       await node.close();
@@ -141,8 +137,7 @@ it.for(["typed", "store", "lmdb"])(
     await runPhase("old sends a snapshot to new", () => cluster.restartFromSnapshot(1, newRelease));
     await runPhase("new leads, and old restores its backups", async () => {
       await cluster.lead(1);
-      await expectInputWaits([newClient, cluster.getNode(1)]);
-      await expectHandlersWait([oldClient, newClient, ...cluster.nodes]);
+      await expectNewValues([oldClient, newClient, ...cluster.nodes]);
       await exchangeFiles();
       await expectRestore(oldRelease, await takeBackup(1));
       await expectRestore(oldRelease, await waitForContinuousBackup());
@@ -163,22 +158,22 @@ it.for(["typed", "store", "lmdb"])(
     await runPhase("new sends a snapshot to old", () => cluster.restartFromSnapshot(3, oldRelease));
     await runPhase("old leads and crashes, and new receives its calls and directory", async () => {
       await cluster.lead(3);
-      await expectInputWaits([newClient, cluster.getNode(1)]);
+      await expectNewValues([oldClient, newClient, ...cluster.nodes]);
       await exchangeFiles();
       await cluster.verify();
-      expect(await cluster.listVersions()).toEqual([2, 2, 2]);
+      expect(await cluster.listVersions()).toEqual([3, 3, 3]);
       await crashDuringBursts(3, 1);
       // The leader checks the versions four times a second.
       await sleep(1_000);
-      expect(await cluster.listVersions()).toEqual([2, 2]);
+      expect(await cluster.listVersions()).toEqual([3, 3]);
       await cluster.start(3, newRelease);
     });
     await runPhase("the version rises, and the old client continues", async () => {
       await load.waitFor(
-        "version 3",
-        async () => (await cluster.listVersions()).join() === "3,3,3",
+        "version 4",
+        async () => (await cluster.listVersions()).join() === "4,4,4",
       );
-      await expectOnlyNewClientReads(oldClient, newClient);
+      await expectNewValues([oldClient, newClient]);
       await exchangeFiles();
     });
     await runPhase("a leader of the new version crashes under both clients", async () => {

@@ -3,7 +3,7 @@ import { expect } from "vitest";
 import type { ReleaseProcess } from "./release-process.ts";
 
 /** A file is sent and stored in different ways, depending on its size. */
-const sizes = [0, 4_096, 200_000, 2_200_000];
+const sizes = [0, 4_096, 100_000, 200_000, 2_200_000];
 
 /** Puts files with random bytes, and checks what nodes and clients read. */
 export class FileLoad {

@@ -19,8 +19,8 @@ import type {
 import { createAsyncMachine } from "./async-machine.ts";
 
 /** The cluster versions that the two releases support. */
-const older = 2;
-const newer = 3;
+const older = 3;
+const newer = 4;
 
 /**
  * Starts a cluster on an older release of Octopii, and upgrades it, with canaries and rollbacks.

@@ -273,13 +273,6 @@ it("resumes from a checkpoint, with the catalog of the snapshot and the log", as
   expect([resets, countCopies()]).toEqual([0, [2, 2, 2]]);
 });
 
-it("refuses a put until every member has the release", async () => {
-  const dependencies = (id: number) => ({ maxClusterVersion: id === 3 ? 1 : 2 });
-  const { run, leader, countCopies } = await startFiles({ dependencies });
-  await expect(run(leader().files.put("f", medium))).rejects.toThrow("needs cluster version 2");
-  expect(countCopies()).toEqual([0, 0, 0]);
-});
-
 it("ends a running put when its node closes, and leaves no open file", async () => {
   const { run, leader, world, getProcess, listCopies } = await startFiles();
   const node = leader();

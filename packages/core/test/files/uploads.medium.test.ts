@@ -172,17 +172,13 @@ it("passes the prefix of references to authorize", async () => {
   await expect(run(client.purgeUploads())).rejects.toMatchObject(denied);
 });
 
-it("needs a typed machine and cluster version 3", async () => {
+it("needs a typed machine", async () => {
   const plain = await startFiles({ dependencies: { allowFileClients: true } });
   for (const { files } of [plain.follower(), plain.connect()])
     await expect(plain.run(files.upload(Buffer.from("a")))).rejects.toMatchObject({
       code: "OCTOPII_STATE_MACHINE_MISMATCH",
       message: expect.stringContaining("files.put()"),
     });
-  const dependencies = (id: number) => ({ maxClusterVersion: id === 3 ? 2 : 3 });
-  const older = await startAlbum(undefined, { dependencies });
-  await expect(older.upload("a")).rejects.toThrow(/cluster version 3.*Octopii: 3\./);
-  await older.set(1, forged);
 });
 
 it.each([-24 * hourMs, 24 * hourMs])("ignores a receiver's clock that is off by %i", async (ms) => {

@@ -99,37 +99,6 @@ it("fails only the calls that read an unknown time zone", async () => {
   expect(nodes.flatMap((one) => one.status().alarms)).toEqual([]);
 });
 
-it("logs no such value before cluster version 3, and names the member to upgrade", async () => {
-  const cluster = await startCluster(app.create, {
-    dependencies: (id) => ({ maxClusterVersion: id === 3 ? 2 : 3 }),
-  });
-  const { run, node, world } = cluster;
-  await cluster.agreeOnLeader();
-  await world.runFor(1_000);
-  await run(node(1).transferLeadership(1));
-  const remote = createClient({ addresses: ["n1:7000"] }, getSystem(world.process("client")));
-  const clients = [node(1), node(2), remote].map((target) => app.client(target));
-  const options = { timeoutMs: 500 };
-  for (const client of clients) {
-    for (const call of [
-      () => client.set(["a", fixed.instant], options),
-      () => client.store("instant", options),
-      () => client.give("halves", options),
-      () => client.give("instant", { ...options, idempotencyKey: "k" }),
-      () => client.reject("instant", options),
-    ])
-      await expect(run(call())).rejects.toMatchObject({
-        outcome: "failed",
-        message: expect.stringContaining("older release of Octopii: 3."),
-      });
-    await run(client.store("plain"));
-    expect(await run(client.keys())).toEqual(["plain"]);
-  }
-  const waiting = Promise.all(clients.map((client) => client.set(["a", fixed.instant])));
-  await cluster.startNode(3, { dependencies: { maxClusterVersion: 3 } });
-  expect(spellOut(await run(waiting))).toEqual(spellOut(clients.map(() => fixed.instant)));
-});
-
 it("omits such data from a hand-written machine's rejection before cluster version 3", async () => {
   const create = () => ({
     apply(): Uint8Array {

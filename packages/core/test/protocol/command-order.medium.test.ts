@@ -68,7 +68,7 @@ type Kind = keyof typeof machines;
 const range = (length: number, first = 0): number[] =>
   Array.from({ length }, (_, at) => first + at);
 
-async function start(kind: Kind, maxClusterVersion = 3, size = 3) {
+async function start(kind: Kind, maxClusterVersion = 4, size = 3) {
   const { create, push, read } = machines[kind];
   const cluster = await startCluster(create, { size, dependencies: { maxClusterVersion } });
   const system = getSystem(cluster.world.process("client"));
@@ -185,12 +185,12 @@ describe.each(["typed", "hand-written"] as const)("commands of a %s machine", (k
   });
 
   it("keep their order after the cluster's version has risen", async () => {
-    const cluster = await start(kind, 2);
+    const cluster = await start(kind, 3);
     const { world, run, client, push, read } = cluster;
     await run(push(client, 0));
     for (const { id } of members)
-      await cluster.startNode(id, { dependencies: { maxClusterVersion: 3 } });
-    await world.runUntil(() => cluster.nodes.every((node) => node.status().clusterVersion === 3));
+      await cluster.startNode(id, { dependencies: { maxClusterVersion: 4 } });
+    await world.runUntil(() => cluster.nodes.every((node) => node.status().clusterVersion === 4));
     const calls: Promise<unknown>[] = [];
     for (const item of range(200, 1)) {
       if (item % 50 === 1) calls.push(client.transferLeadership(cluster.follower().id));

@@ -16,7 +16,8 @@ import { encodeSessionCommand } from "../support/session-command.ts";
 // Versions 1 and 2 apply a rejection differently, so a total shows which one a replica has used.
 const older = { maxClusterVersion: 1 };
 const newer = { maxClusterVersion: 2 };
-const latest = { maxClusterVersion: 3 };
+const previous = { maxClusterVersion: 3 };
+const latest = { maxClusterVersion: 4 };
 const accepted = Uint8Array.of(1, 0);
 const rejected = Uint8Array.of(10, 1);
 const poison = Uint8Array.of(100, 2);
@@ -64,7 +65,7 @@ async function readTotals({ run, nodes }: TestCluster) {
   return results.map(([total]) => total);
 }
 
-/** Uses no session, whose commands would wait for version 2. */
+/** Uses no session, whose commands need version 2. */
 async function propose(cluster: TestCluster, ...commands: Uint8Array[]) {
   const leader = (await cluster.agreeOnLeader()) as EmbeddedNode;
   await cluster.run(Promise.allSettled(commands.map((one) => leader.proposeAsLeader(one))));
@@ -78,7 +79,7 @@ it("creates a cluster at the newest version, whose first rejection keeps nothing
   const cluster = await startCluster(createTotal);
   await propose(cluster, rejected, accepted, rejected, accepted);
   expect(await readTotals(cluster)).toEqual([2, 2, 2]);
-  expect(listVersions(cluster)).toEqual([3, 3, 3]);
+  expect(listVersions(cluster)).toEqual([4, 4, 4]);
   await cluster.world.runFor(2_000);
   expect(cluster.leader().status().lastIndex).toBe(5);
 });
@@ -166,7 +167,7 @@ it("restores the backup of an older cluster at the newest version", async () => 
   await source.run(restoreBackup("/backup", options, { fileSystem, clock, scheduler, random }));
 
   const node = await source.startNode(1, { options, dependencies: latest });
-  expect(node.status().clusterVersion).toBe(3);
+  expect(node.status().clusterVersion).toBe(4);
   await propose(source, rejected);
   expect(await readTotals(source)).toEqual([10]);
 });
@@ -195,26 +196,26 @@ it.each(Array.from({ length: 12 }, (_, at) => at + 1))(
   },
 );
 
-it("reaches version 3 with the last member, and then refuses the release before", async () => {
-  const cluster = await startCluster(createTotal, { dependencies: newer });
+it("reaches version 4 with the last member, and then refuses the release before", async () => {
+  const cluster = await startCluster(createTotal, { dependencies: previous });
   for (const id of [1, 2, 3]) {
     await cluster.world.runFor(2_000);
-    expect(listVersions(cluster)).toEqual([2, 2, 2]);
+    expect(listVersions(cluster)).toEqual([3, 3, 3]);
     await cluster.startNode(id, { dependencies: latest });
   }
-  await waitForVersion(cluster, 3);
-  await expect(cluster.startNode(3)).rejects.toThrow("cluster of version 3");
+  await waitForVersion(cluster, 4);
+  await expect(cluster.startNode(3)).rejects.toThrow("cluster of version 4");
 });
 
 it("refuses the peers of two releases before, and leaves its directory to them", async () => {
-  const cluster = await startCluster(createTotal, { dependencies: older });
+  const cluster = await startCluster(createTotal, { dependencies: newer });
   await propose(cluster, accepted);
   await cluster.startNode(3, { dependencies: latest });
   await cluster.world.runFor(5_000);
   expect(cluster.node(3).status().leaderId).toBe(0);
   for (const id of [1, 3])
     expect(cluster.logs).toContainEqual(expect.stringMatching(`^${id} warn .*too old`));
-  await cluster.startNode(3, { dependencies: older });
+  await cluster.startNode(3, { dependencies: newer });
   await propose(cluster, accepted);
   expect(await readTotals(cluster)).toEqual([2, 2, 2]);
 });
@@ -237,24 +238,20 @@ it("holds commands back at version 1, until all members have been upgraded toget
   await cluster.startNode(3, { dependencies: latest });
   await run(waiting);
   expect(await readTotals(cluster)).toEqual([13, 13, 13]);
-  expect(listVersions(cluster)).toEqual([3, 3, 3]);
+  expect(listVersions(cluster)).toEqual([4, 4, 4]);
 });
 
-it("makes a client of version 2 order its commands, and refuses an older one", async () => {
+it("refuses the commands of a client of version 2 or earlier", async () => {
   const cluster = await startCluster(createTotal, { size: 1 });
   const { run, world } = cluster;
   const client = createClient({ addresses: [getAddress(1)] }, getSystem(world.process("client")));
   const learning = { metadata: { clusterVersion: "1" }, retry: false };
   const opened = await run(client.call(proposeMethod, encodeOpen(), learning));
-  const [session = 0, version] = new TextDecoder().decode(opened).split(" ").map(Number);
-  expect(version).toBe(3);
+  const session = Number(new TextDecoder().decode(opened));
   const header = { session, sequence: 1, lowestPendingSequence: 1 };
   const unordered = encodeSessionCommand({ ...header, command: accepted });
-  await expect(run(client.call(proposeMethod, unordered, learning))).rejects.toMatchObject({
-    details: { limit: "order" },
-  });
   for (const request of [unordered, accepted])
-    await expect(run(client.call(proposeMethod, request))).rejects.toMatchObject({
+    await expect(run(client.call(proposeMethod, request, learning))).rejects.toMatchObject({
       outcome: "failed",
       message: expect.stringContaining("Upgrade Octopii on the client"),
     });

@@ -42,6 +42,7 @@ export function findProblems(status: NodeStatus): Problem[] {
     );
   if (halted !== null)
     add("halted", `The state machine halted at entry ${halted.index}. See the node's log.`);
+  if (status.versionProblem !== undefined) add("version", status.versionProblem);
   // Each problem above keeps the node from checking its code, and so is the real cause.
   if (status.cannotUseState && problems.length === 0)
     add(

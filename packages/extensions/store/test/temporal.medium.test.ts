@@ -6,7 +6,7 @@ import {
   spellOut,
   temporalValues,
 } from "@octopii/test-helpers/temporal-values";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { connect, defineStore, table } from "../src/index.ts";
 import { testStore } from "../src/testing.ts";
@@ -35,6 +35,7 @@ const store = defineStore({
       updateProgress(fixed[name]);
       return fixed[name];
     },
+    giveMars: (_: null) => onMars,
     parse: {
       input: z.string().transform((text) => Temporal.Instant.from(text)),
       run: (at: Temporal.Instant) => at.epochMilliseconds,
@@ -191,130 +192,56 @@ it("indexes and expires a row with an unknown time zone, and fails only its read
   expect(await queries.since(instant)).toEqual([1]);
 });
 
-it.for([1, 3])("writes no such value before cluster version 3, while node %i leads", async (id) => {
-  let maxClusterVersion = 2;
-  const dependencies = (one: number) => ({ maxClusterVersion: one === 3 ? maxClusterVersion : 3 });
-  const cluster = await startCluster(store, {
-    dependencies,
-    options: { requestTimeoutMs: 2_000 },
-  } as never);
-  const { run, node, world } = cluster;
-  await run(node(id).cluster.transferLeadership(id));
-  await world.runFor(1_000);
-  const client = connect<typeof store>(
-    { addresses: ["n2:7000"] },
-    getSystem(world.process("client")),
-  );
-  const options = { timeoutMs: 2_000 };
-  const message = id === 1 ? "older release of Octopii: 3." : "needs cluster version 3";
-  for (const { commands, jobs } of [node(1), node(2), client]) {
-    const before = node(id).cluster.status().lastIndex;
-    const outcomes = Promise.allSettled([
-      commands.set(["a", instant], options),
-      commands.store("instant", options),
-      commands.give("halves", options),
-      commands.give("instant", { ...options, idempotencyKey: "k" }),
-      commands.reject("instant", options),
-      jobs.enqueue("echo", instant),
-      // This one shares their batch, and must not wait with them.
-      commands.store("plain", options),
-    ]);
-    const reason = { outcome: "failed", message: expect.stringContaining(message) };
-    expect(await run(outcomes)).toMatchObject([
-      ...Array(6).fill({ reason }),
-      { status: "fulfilled" },
-    ]);
-    // The waiting calls back off, instead of filling the log with refusals.
-    expect(node(id).cluster.status().lastIndex - before).toBeLessThan(40);
-  }
-  await run(client.commands.storeAt([0, "halves"]));
-  await world.runFor(3_000);
-  expect(await run(client.queries.keys())).toEqual(["plain"]);
-  const waiting = client.commands.set(["a", instant], { timeoutMs: 60_000 });
-  maxClusterVersion = 3;
-  cluster.crash(3);
-  await cluster.start(3);
-  expect(spellOut(await run(waiting))).toEqual(spellOut(instant));
-  await world.runFor(6_000);
-  expect(await run(client.queries.keys())).toEqual(["a", "halves", "plain"]);
-});
-
-/** Starts a cluster in which node 3 lacks cluster version 3 until `upgrade()`. */
-async function startHalfUpgraded() {
+it("delays only the job whose result has a time zone that the leader lacks", async () => {
   // All jobs must meet in one worker.
-  const options = (one: number) => (one === 1 ? {} : { worker: false });
-  let maxClusterVersion = 2;
-  const dependencies = (one: number) => ({ maxClusterVersion: one === 3 ? maxClusterVersion : 3 });
-  const cluster = await startCluster(store, { dependencies, options } as never);
-  await cluster.run(cluster.node(1).cluster.transferLeadership(1));
-  await cluster.world.runFor(1_000);
-  const upgrade = async (definition = store) => {
-    maxClusterVersion = 3;
-    await cluster.restart(3, definition);
-  };
-  return { ...cluster, upgrade };
-}
-
-it("delays only the job whose result needs cluster version 3", async () => {
-  const { run, node, world, upgrade } = await startHalfUpgraded();
-  const { jobs } = node(1);
-  const waiting = await run(jobs.enqueue("give", "instant"));
-  await world.runFor(1_000);
-  const others = await run(
-    Promise.all([jobs.enqueue("give", "plain"), jobs.enqueue("parse", instant.toString())]),
+  const { run, leader, world } = await startCluster(store, { size: 1 });
+  const { jobs } = leader();
+  const ids = await run(
+    Promise.all([
+      jobs.enqueue("giveMars", null),
+      jobs.enqueue("give", "plain"),
+      jobs.enqueue("parse", instant.toString()),
+    ]),
   );
   await world.runFor(1_000);
-  const states = await run(Promise.all([waiting, ...others].map((id) => jobs.get(id))));
-  expect(states).toMatchObject([
-    { state: "active" },
+  expect(await run(Promise.all(ids.slice(1).map((id: string) => jobs.get(id))))).toMatchObject([
     { state: "completed", result: 1 },
     { state: "completed", result: instant.epochMilliseconds },
   ]);
-  await upgrade();
-  expect(spellOut(await run(jobs.wait(waiting)))).toEqual(spellOut(instant));
 });
 
-it("runs onElected once the cluster has version 3, however long that takes", async () => {
-  const { run, node, world, restart, upgrade } = await startHalfUpgraded();
-  const next = defineStore({
-    name: "app",
-    include: [store],
-    onElected: ({ db }) => db.rows.set("a", instant),
-  }) as unknown as typeof store;
-  for (const id of [2, 3, 1]) await restart(id, next);
+it("writes nothing before cluster version 3, and names the member to upgrade", async () => {
+  let maxClusterVersion = 2;
+  const dependencies = () => ({ maxClusterVersion });
+  const cluster = await startCluster(store, { dependencies } as never);
+  const { run, world, node } = cluster;
+  await run(node(1).commands.store("plain"));
+  cluster.crash(3);
+  maxClusterVersion = 4;
+  const onElected = vi.fn();
+  const next = defineStore({ name: "app", tables: { rows: table() }, onElected });
+  await cluster.restart(1, next);
+  await cluster.restart(2, next);
   await world.runFor(10_000);
-  await upgrade(next);
-  expect(await run(node(1).commands.give("plain"))).toBe(1);
-  expect(spellOut(await run(node(1).queries.get("a")))).toEqual(spellOut(instant));
-});
+  expect(onElected).not.toHaveBeenCalled();
 
-it("serves while the backfill of a default waits for cluster version 3", async () => {
-  const define = (schema: z.ZodType) =>
-    defineStore({
-      name: "app",
-      tables: { rows: table(schema) },
-      commands: { add: ({ db }) => db.rows.set("a", {}), ping: () => 1 },
-    });
-  const dependencies = () => ({ maxClusterVersion: 2 });
-  const cluster = await startCluster(define(z.object({})), { dependencies } as never);
-  await cluster.run(cluster.leader().commands.add());
-  await cluster.powerCycle([1, 2, 3], 0, define(z.object({ at: anInstant.default(instant) })));
-  expect(await cluster.run(cluster.leader().commands.ping())).toBe(1);
-});
-
-it("names the members for which a migration waits", async () => {
-  const { run, node, world, restart, upgrade } = await startHalfUpgraded();
-  const next = defineStore({
-    name: "app",
-    include: [store],
-    version: 2,
-    migrations: { 2: ({ db }) => db.rows.set("a", instant) },
-  }) as unknown as typeof store;
-  for (const id of [2, 1]) await restart(id, next);
-  await world.runFor(15_000);
-  const alarms = [1, 2].flatMap((id) => node(id).cluster.status().alarms);
-  expect(JSON.stringify(alarms)).toContain("older release of Octopii: 3.");
-  await upgrade(next);
+  for (const id of [1, 2]) await cluster.restart(id, store);
   await world.runFor(5_000);
-  expect(spellOut(await run(node(1).queries.get("a")))).toEqual(spellOut(instant));
+  const client = connect<typeof store>(
+    { addresses: ["n1:7000"] },
+    getSystem(world.process("client")),
+  );
+  for (const caller of [node(1), node(2), client]) {
+    await expect(run(caller.commands.store("instant", { timeoutMs: 1_000 }))).rejects.toMatchObject(
+      {
+        outcome: "failed",
+        message: expect.stringContaining("older release of Octopii: 3."),
+      },
+    );
+    expect(await run(caller.queries.keys())).toEqual(["plain"]);
+  }
+  const waiting = client.commands.store("instant");
+  await run(node(1).cluster.remove(3));
+  await run(waiting);
+  expect(await run(client.queries.keys())).toEqual(["instant", "plain"]);
 });

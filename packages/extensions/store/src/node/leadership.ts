@@ -1,6 +1,5 @@
 import { getErrorMessage, sleep } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
-import { minClusterVersion } from "@octopii/core/internal";
 import { createUnavailableError, isExpiryBacklog, type StoreError } from "../definition/errors.ts";
 import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.ts";
 import { createNotLeaderError } from "../execution/executor/executor.ts";
@@ -61,7 +60,7 @@ export class Leadership {
   findVersionError(): StoreError | null {
     if (this.#term === null) return null;
     try {
-      this.#parts.cluster.expectClusterVersion(minClusterVersion);
+      this.#parts.cluster.expectClusterVersion();
       return null;
     } catch (cause) {
       return createUnavailableError(getErrorMessage(cause), { cause });

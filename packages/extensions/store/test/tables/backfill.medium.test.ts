@@ -250,22 +250,6 @@ it("gives a new TTL to the old rows of a table with a schema, except a permanent
   expect(rows).toEqual([{ name: "b", role: "user" }]);
 });
 
-it.each([
-  ["keeps old rows if the upgrade adds it, after a canary without it", 1_000, 1],
-  ["reaches old rows if a later deploy adds it", undefined, 0],
-])("a TTL %s", async (_, ttlMs, left) => {
-  const dependencies = { maxClusterVersion: 1 };
-  const options = { dependencies: () => dependencies } as never;
-  const { run, leader, restart, world } = await startCluster(define(plain, 1), options);
-  await run(leader().commands.put([[0, { name: "a" }]]));
-  dependencies.maxClusterVersion = 2;
-  for (const users of [table({ ttlMs }), table({ ttlMs: 1_000 })]) {
-    for (const id of [1, 2, 3]) await restart(id, define(users, 1));
-    await world.runFor(5_000);
-  }
-  expect(await run(leader().queries.all())).toHaveLength(left);
-});
-
 describe("a default that differs on each call", () => {
   it("is written before a canary returns it, ahead of the other rows", async () => {
     const { run, restart, world, deploy } = await start(createRows(15_000));

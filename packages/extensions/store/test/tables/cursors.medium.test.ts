@@ -1,5 +1,8 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
+import { createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
+import { decryptCursor } from "../../src/data/tables/cursor-cipher.ts";
+import { createCursorSecretFeature } from "../../src/features/cursor-secret-feature.ts";
 import { defineStore, type Key, table } from "../../src/index.ts";
 
 const store = defineStore({
@@ -48,23 +51,17 @@ describe("an index's cursor", () => {
       ).rejects.toMatchObject(refusal);
   });
 
-  it("is encrypted once all members are upgraded, and earlier ones still work", async () => {
-    const dependencies = { maxClusterVersion: 1 };
-    const cluster = await startCluster(store, { dependencies: () => dependencies } as never);
-    const { run, world, leader } = cluster;
-    await run(leader().commands.add(emails));
-    const old = await run(leader().queries.byNickname());
-    dependencies.maxClusterVersion = 2;
-    for (const id of [1, 2, 3]) {
-      expect(decode((await run(leader().queries.byNickname())).cursor)).toContain("ada@");
-      cluster.crash(id);
-      await cluster.start(id);
-      await cluster.agreeOnLeader();
-      await world.runFor(3_000);
-    }
-    const { keys, cursor } = await run(leader().queries.byNickname(old.cursor));
-    expect(keys).toEqual([emails[1]]);
-    expect(decode(cursor)).not.toContain("example");
+  it.each([
+    ["for 30 days in a store that has had an index", [{}], 29, "position"],
+    ["for no longer", [{}], 31, ""],
+    ["never in a store without an earlier index", [], 0, ""],
+  ])("of an earlier release works %s", (_, indexes, days, expected) => {
+    const rows = new Map<string, Uint8Array>();
+    const catalog = { tables: new Map([["members", { indexes }]]) };
+    const tx = { reader: rows, catalog, now: 0, write: rows.set.bind(rows) };
+    createCursorSecretFeature({ random: createRandom(1) } as never).prepare?.(tx as never);
+    const plain = Buffer.from("position").toString("base64url");
+    expect(decryptCursor({ ...tx, now: days * 86_400_000 } as never, plain)).toBe(expected);
   });
 });
 
