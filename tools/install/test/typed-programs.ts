@@ -1,5 +1,5 @@
 const imports = `
-import { type Client, defineStateMachine, type Immutable } from "@octopii/core";
+import { type Client, defineStateMachine, type Immutable, migration } from "@octopii/core";
 import { z } from "zod";
 declare const client: Client;
 `;
@@ -86,15 +86,15 @@ const tags: string[] = await createCell(["a"]).get();
 `;
 
 const migrations = `
-interface Old { users: string[] }
-defineStateMachine({ name: "a", version: 6, state: {}, commands: {}, queries: {}, migrations: {
-  2: (old: Old) => ({ accounts: old.users }),
-  3: (old: Map<string, number>) => old.clear(),
-  4: (old) => ({ ...old, added: 0 }),
-  // @ts-expect-error The old state's type is missing.
-  5: (old) => ({ accounts: old.users }),
+const v1 = { users: [""] };
+const v2 = { accounts: [""] };
+defineStateMachine({ name: "a", version: 5, state: v2, commands: {}, queries: {}, migrations: {
+  2: migration({ from: v1, run: (old) => ({ accounts: old.users }) }),
+  3: migration({ from: v2, run(old) { old.accounts.pop(); } }),
   // @ts-expect-error The property is misspelled.
-  6: (old: Old) => ({ accounts: old.usres }),
+  4: migration({ from: v2, run: (old) => ({ users: old.acounts }) }),
+  // @ts-expect-error The result's property is misspelled.
+  5: migration({ from: v1, run: (old) => ({ acounts: old.users }) }),
 } });
 `;
 

@@ -1,5 +1,5 @@
 import type { ClusterSettings } from "@octopii/test-helpers/simulated-cluster";
-import { defineStateMachine, type Files, type Replicated } from "../../src/index.ts";
+import { defineStateMachine, type Files, migration, type Replicated } from "../../src/index.ts";
 import { startFiles } from "./support.ts";
 
 export const hourMs = 3_600_000;
@@ -10,13 +10,19 @@ interface Album {
   rows: Map<string | number, unknown>;
 }
 
+const state: Album = { rows: new Map() };
+
 /** @param migrate - Makes it version 2. */
 export const defineAlbum = (graceMs?: number, migrate?: (state: Album) => void) =>
   defineStateMachine({
     name: "album",
     ...(graceMs !== undefined && { files: { graceMs } }),
-    ...(migrate && { version: 2, minCallerVersion: 1, migrations: { 2: migrate } }),
-    state: { rows: new Map() } as Album,
+    ...(migrate && {
+      version: 2,
+      minCallerVersion: 1,
+      migrations: { 2: migration({ from: state, run: migrate }) },
+    }),
+    state,
     commands: {
       set: ({ rows }, [id, value]: [string | number, unknown]) => void rows.set(id, value),
       remove: ({ rows }, id: string | number) => rows.delete(id),

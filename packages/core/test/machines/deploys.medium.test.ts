@@ -18,11 +18,11 @@ const defineDollars = (release: number) =>
     queries: { read: ({ dollars }) => dollars },
   });
 
-const defineCents = (migration?: (state: { dollars: number }) => unknown) =>
+const defineCents = (run?: (state: { dollars: number }) => unknown) =>
   defineStateMachine({
     name: "bank",
     version: 2,
-    migrations: migration ? { 2: migration } : {},
+    migrations: run ? { 2: { from: { dollars: 0 }, run } } : {},
     state: { cents: 0 },
     commands: {
       deposit(state, amount: number) {
@@ -161,7 +161,7 @@ it.each<[string, ((state: object) => unknown) | undefined]>([
   ["is too large", () => ({ cents: 0, padding: "x".repeat(3_000) })],
   ["is missing", undefined],
   ["returns another value by accident", () => []],
-  ["drops a field", () => ({})],
+  ["leaves a field undefined", () => ({ cents: undefined })],
 ])("keeps serving with the old code if a migration %s", async (_, migration) => {
   const cluster = await startBank();
   const { run, node, restart, world } = cluster;

@@ -13,7 +13,8 @@ const defineBank = (idempotency = {}, version = 1) =>
     name: "bank",
     version,
     idempotency,
-    migrations: version === 1 ? {} : { 2: () => undefined },
+    migrations:
+      version === 1 ? {} : { 2: { from: { paid: 0, isBroken: false }, run: () => undefined } },
     state: { paid: 0, isBroken: false },
     commands: {
       pay(state, { amount, payer }: { amount: number; payer?: string }) {

@@ -1,8 +1,10 @@
+import { inspect } from "node:util";
+import { noopLogger } from "@octopii/common";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
-import { describe, expect, it } from "vitest";
-import { cloneState, defineStateMachine } from "../../src/index.ts";
+import { describe, expect, it, vi } from "vitest";
+import { cloneState, defineStateMachine, type Migration, migration } from "../../src/index.ts";
 
-type Migration = (state: Record<string, never>) => unknown;
+type Run = (state: Record<string, never>) => unknown;
 
 const define = (state: object, ...steps: Migration[]) =>
   defineStateMachine({
@@ -14,17 +16,22 @@ const define = (state: object, ...steps: Migration[]) =>
     queries: { all: (all) => all },
   });
 
-const migrate = async (state: object, initial: object, ...steps: Migration[]) =>
+const migrateFrom = async (state: object, initial: object, ...steps: Migration[]) =>
   define(initial, ...steps)
     .testClient({ version: 1, state })
     .all();
 
-const rename: Migration = ({ users, ...rest }) => ({ accounts: users, ...rest });
+/** Runs one migration, whose `from` has exactly the stored fields. */
+const migrate = (state: object, initial: object, run: Run) =>
+  migrateFrom(state, initial, { from: state, run });
+
+const rename: Run = ({ users, ...rest }) => ({ accounts: users, ...rest });
 
 it.each([20, 2_000])("renames a map of %i rows on a cluster", async (length) => {
   const users = new Map(Array.from({ length }, (_, id) => [id, { name: `user ${id}` }]));
   const old = define({ users, nextId: length, banner: "" });
-  const renamed = define({ accounts: new Map(), nextId: 0, banner: "" }, rename);
+  const from = { users: new Map(), nextId: 0, banner: "" };
+  const renamed = define({ accounts: new Map(), nextId: 0, banner: "" }, { from, run: rename });
   const { run, node, nodes, powerCycle } = await startCluster(old.create);
   await run(old.client(node(1)).drop("banner"));
   await powerCycle([1, 2, 3], 0, renamed.create);
@@ -32,36 +39,101 @@ it.each([20, 2_000])("renames a map of %i rows on a cluster", async (length) => 
     expect(await run(renamed.client(one).all())).toEqual({ accounts: users, nextId: length });
 });
 
-it("shows no initial value to any migration, and adds new fields after the last", async () => {
-  const seen: string[] = [];
-  const record: Migration = (state) => void seen.push(JSON.stringify(state));
-  const initial = { limits: { a: 0, b: 2 }, added: [3] };
-  expect(await migrate({ limits: { a: 1 } }, initial, record, record)).toEqual({
-    limits: { a: 1, b: 2 },
-    added: [3],
+it("keeps the guests if the release that added the setting was skipped", async () => {
+  const users = new Map(Array.from({ length: 100 }, (_, id) => [id, { isGuest: id % 2 === 0 }]));
+  const from = { users: new Map<number, { isGuest: boolean }>(), keepsGuests: true };
+  const removeGuests = migration({
+    from,
+    run({ users, keepsGuests }) {
+      for (const [id, user] of users) if (user.isGuest && !keepsGuests) users.delete(id);
+    },
   });
-  expect(seen).toEqual(Array(2).fill('{"limits":{"a":1}}'));
+  const first = define({ users });
+  const third = define({ ...from, keepsGuests: false }, removeGuests);
+  const { run, node, powerCycle } = await startCluster(first.create);
+  await run(first.client(node(1)).all());
+  await powerCycle([1, 2, 3], 0, third.create);
+  expect(await run(third.client(node(2)).all())).toEqual({ users, keepsGuests: true });
 });
 
-it.each<[string, object, object, ...Migration[]]>([
-  ['dropped "a", and the field "b" is missing', { a: 1 }, { b: 0 }, () => ({})],
-  ['dropped "a", and the field "b" is undefined', { a: 1 }, { b: 0 }, ({ typo }) => ({ b: typo })],
-  [
-    'dropped "a", and the field "b" is NaN',
-    { a: 1 },
-    { b: 0 },
-    ({ typo }) => ({ b: Number(typo) }),
-  ],
-  ['dropped "a", and the field "c" is missing', { a: 1 }, { c: 0 }, () => ({ a: undefined })],
-  ['dropped "a", and the field "a" is missing', { a: 1 }, { a: 0 }, () => ({})],
-  ['dropped "n.a", and the field "n.b"', { n: { a: 1 } }, { n: { b: 0 } }, () => ({ n: {} })],
-  ['dropped "a", and the field "n.a"', { a: 1, n: {} }, { n: { a: 0 } }, ({ n }) => ({ n })],
-  ['dropped "n", and the field "n.a"', { n: 1 }, { n: { a: 0 } }, () => ({ n: {} })],
-  ['dropped the old state, and the field "a"', new Set([1]), { a: 0 }, () => ({})],
-  ['dropped "b", and the field "c"', {}, { c: 0 }, () => ({ b: 1 }), () => ({})],
-  ['dropped "a" from the definition but not from the state', { a: 1 }, { b: 0 }, () => undefined],
-  ['dropped "n.a" from the definition', { n: { a: 1 } }, { n: { b: 0 } }, () => undefined],
-  ['field "b" is NaN', { a: 1 }, { a: 0, b: 0 }, ({ a, b }) => ({ a, b: Number(b) + 1 })],
+it("shows each migration the initial values of its from, and none of a later version", async () => {
+  const seen: string[] = [];
+  const run = (state: object) => void seen.push(JSON.stringify(state));
+  const initial = { limits: { a: 0, b: 0, c: 0, d: 4 }, added: [5] };
+  const steps = [
+    { a: 0, b: 2 },
+    { a: 0, b: 0, c: 3 },
+  ].map((limits) => ({ from: { limits }, run }));
+  expect(await migrateFrom({ limits: { a: 1 } }, initial, ...steps)).toEqual({
+    limits: { a: 1, b: 2, c: 3, d: 4 },
+    added: [5],
+  });
+  expect(seen).toEqual(['{"limits":{"a":1,"b":2}}', '{"limits":{"a":1,"b":2,"c":3}}']);
+});
+
+describe("a stored field that from omits", () => {
+  const stored = { a: 1, extra: 2, n: { b: 3, extra: 4 } };
+  const from = { a: 0, n: { b: 0 } };
+  const keep = migration({ from, run: (old) => ({ ...old, a: old.a * 10 }) });
+  const dropTop = migration({ from, run: ({ a, n }) => ({ a, n }) });
+  const dropNested = migration({ from, run: (old) => ({ ...old, n: { b: old.n.b } }) });
+
+  it("is carried over", async () => {
+    expect(await migrateFrom(stored, from, keep, keep)).toEqual({ ...stored, a: 100 });
+  });
+
+  it.each<[string, ...Migration[]]>([
+    ['migrations[2] drops the stored field "extra"', dropTop],
+    ['migrations[2] drops the stored field "n.extra"', dropNested],
+    ['migrations[3] drops the stored field "extra"', keep, dropTop],
+    ['migrations[3] drops the stored field "n.extra"', keep, dropNested],
+  ])("must not be dropped: %s", async (message, ...steps) => {
+    await expect(migrateFrom(stored, from, ...steps)).rejects.toThrow(
+      `${message}, which its from omits. Declare the field in from`,
+    );
+  });
+
+  it("must not be dropped if only a skipped release has stored it", async () => {
+    const add = migration({ from, run: (old) => ({ ...old, sum: old.a + old.n.b }) });
+    await expect(migrateFrom(from, { ...from, sum: 0 }, add, dropTop, keep)).rejects.toThrow(
+      'migrations[3] drops the stored field "sum"',
+    );
+  });
+
+  it("may be dropped once it is declared, or with the declared object that has it", async () => {
+    const drop = migration({ from: { ...from, extra: 0 }, run: ({ a }) => ({ a }) });
+    expect(await migrateFrom(stored, { a: 0 }, drop)).toEqual({ a: 1 });
+  });
+
+  it("is no row of an object that from declares as empty", async () => {
+    const clear = migration({ from: { rows: {} }, run: () => ({ rows: {} }) });
+    expect(await migrateFrom({ rows: { x: 1 } }, { rows: {} }, clear)).toEqual({ rows: {} });
+  });
+});
+
+it.each([
+  ['"total" was declared as a number, but migrations[2].from has a string', { total: "" }],
+  ["The state is an object, but migrations[2].from has a Map", new Map()],
+  ['drops the stored field "total"', {}],
+])("keeps a node unready if from does not fit the stored state: %s", async (message, from) => {
+  const old = define({ total: 1 });
+  const logger = { ...noopLogger, error: vi.fn() };
+  const { run, node, restart, world } = await startCluster(old.create, {
+    dependencies: { logger },
+  });
+  await world.runFor(3_000);
+  await restart(2, define({ count: 0 }, { from, run: () => ({ count: 0 }) }).create);
+  await world.runFor(8_000);
+  expect(node(2).status()).toMatchObject({ cannotUseState: true });
+  expect(inspect(logger.error.mock.calls, { depth: 4 })).toContain(message);
+  expect(await run(old.client(node(1)).all())).toEqual({ total: 1 });
+});
+
+it.each<[string, object, object, Run]>([
+  ['stores undefined in the field "b"', { a: 1 }, { b: 0 }, ({ typo }) => ({ b: typo })],
+  ["stores NaN at state.b", { a: 1 }, { b: 0 }, ({ typo }) => ({ b: Number(typo) })],
+  ['drops the field "a"', { a: 1 }, { a: 0 }, () => ({})],
+  ['drops the field "n.a"', { n: { a: 1 } }, { n: { a: 0 } }, () => ({ n: {} })],
   [
     "also returned an object",
     { n: {} },
@@ -69,27 +141,26 @@ it.each<[string, object, object, ...Migration[]]>([
     ({ n }) => Object.assign(n as never, { n: {} }),
   ],
   [
-    '"a" is an array, but the definition has a Map',
+    '"a" is an array, but the next version declares a Map',
     { a: new Map() },
     { a: new Map() },
     () => ({ a: [] }),
   ],
-  ['dropped "a", and the field "d"', { a: [1] }, { d: [] }, () => ({ a: null })],
-  ["is an array, but the definition has a Map", new Map(), new Map(), () => []],
+  ["is an array, but the next version declares a Map", new Map(), new Map(), () => []],
   [
-    '"a" is an object, but the definition has a date',
+    '"a" is an object, but the next version declares a date',
     { a: new Date(1) },
     { a: new Date(0) },
     () => ({ a: {} }),
   ],
   [
-    '"a" is a date, but the definition has a Map',
+    '"a" is a date, but the next version declares a Map',
     { a: new Date(1) },
     { a: new Map() },
     () => undefined,
   ],
-])("refuses a migration: %s", async (message, state, initial, ...steps) => {
-  await expect(migrate(state, initial, ...steps)).rejects.toThrow(message);
+])("refuses a migration: %s", async (message, state, initial, run) => {
+  await expect(migrate(state, initial, run)).rejects.toThrow(message);
 });
 
 it("accepts a removed field, deleted rows, and a field that is undefined by design", async () => {
@@ -103,8 +174,17 @@ it("accepts a removed field, deleted rows, and a field that is undefined by desi
   });
 });
 
+it("adds a field of a later release after a rename, and stores any text", async () => {
+  const hint = "Avoid undefined behaviour";
+  const migrated = await migrate({ a: 1 }, { b: 0, hint: "", later: 2 }, ({ a }) => ({
+    b: a,
+    hint,
+  }));
+  expect(migrated).toEqual({ b: 1, hint, later: 2 });
+});
+
 it("adds a new field beside a retired one, if the migration converts another", async () => {
-  const convert: Migration = (state) => void Object.assign(state, { total: 100 });
+  const convert: Run = (state) => void Object.assign(state, { total: 100 });
   const migrated = await migrate({ total: 1, retired: 2 }, { total: 0, added: 3 }, convert);
   expect(migrated).toEqual({ total: 100, retired: 2, added: 3 });
 });
@@ -126,36 +206,6 @@ describe.each([2, 500])("a migration of %i rows", (length) => {
   const rows = new Map(Array.from({ length }, (_, id) => [id, createRow(id)]));
 
   it.each<[string, (rows: Row) => unknown]>([
-    ['loses "credits"', rebuild((row) => ({ points: row.credit ?? 0 }))],
-    ['loses "credits"', edit((row) => (row.credits = (row.credit ?? 0) * 100))],
-    ['loses "tags"', edit((row) => (row.tags = row.tag ?? []))],
-    [
-      'loses "bonus"',
-      edit((row) => {
-        row.extra = row.bouns ?? 0;
-        delete row.bonus;
-      }),
-    ],
-    ['loses "credits"', rebuild((row) => ({ ...row, credits: (row.credit ?? 0) * 100 }))],
-    ['loses "credits"', rebuild(({ credit = 0, ...rest }) => ({ ...rest, credits: credit }))],
-    ['loses "tags"', rebuild((row) => Object.assign({}, row, { tags: row.tag ?? [] }))],
-    ["stores undefined at state.0.label", edit((row) => (row.label = `${row.credit} credits`))],
-    ['reads "isActive"', (all) => new Map([...all].filter(([, row]) => row.isActive))],
-    ["stores undefined at state.0.points", rebuild((row) => ({ ...row, points: row.credit }))],
-    [
-      'drops "credits", and adds "points"',
-      rebuild((row) => {
-        const { credits: _, ...copy } = { ...row };
-        return { ...copy, points: copy.credit };
-      }),
-    ],
-    [
-      'drops "credits", and adds "label"',
-      rebuild((row) => {
-        const { credits: _, ...copy } = cloneState(row);
-        return { ...copy, label: `${copy.credit} credits` };
-      }),
-    ],
     ["stores NaN at state.0.cents", edit((row) => (row.cents = row.dollars * 100))],
     ["stores NaN at state.0.total", edit((row) => (row.total = row.credits + row.bonus))],
     ["stores NaN at state.NaN", (all) => void all.set(Number(all.get(0).tags[0]), {})],
@@ -165,33 +215,9 @@ describe.each([2, 500])("a migration of %i rows", (length) => {
 
   it.each<[string, (rows: Row) => unknown]>([
     ["reads what only some rows have", rebuild((row) => ({ points: row.bonus ?? 0 }))],
-    ["tests first", rebuild((row) => ({ note: "note" in row ? row.note : "" }))],
     ["carries an absent property", rebuild((row) => ({ ...row, note: row.note }))],
     ["copies the rest", rebuild((row) => ({ ...cloneState(row), label: row.note ?? "" }))],
-    [
-      "converts a field that it has also copied",
-      rebuild((row) => ({ ...row, credits: row.credits * 100, label: row.note ?? "" })),
-    ],
-    [
-      "renames a field in a copy",
-      rebuild((row) => {
-        const { credits, ...rest } = { ...row };
-        return { ...rest, points: credits, label: row.note ?? "" };
-      }),
-    ],
-    [
-      "lists the keys before it converts the last",
-      edit((row) => {
-        if (Object.keys(row).length > 0 && !row.isExempt) row.ratio = String(row.ratio);
-      }),
-    ],
-    [
-      "converts a field in a copy, and renames one that no row has",
-      rebuild((row) => {
-        const { credits, comment, ...copy } = { ...row };
-        return { ...copy, cents: credits * 100, note: comment };
-      }),
-    ],
+    ["replaces a field with one that no row has", rebuild((row) => ({ note: row.comment }))],
     ["moves a stored NaN", rebuild(({ ratio }) => ({ share: ratio }))],
     [
       "adds a default and deletes a field",
@@ -208,45 +234,9 @@ describe.each([2, 500])("a migration of %i rows", (length) => {
   });
 });
 
-describe("a migration that looks up IDs in an object", () => {
-  const people = [{ id: "ada" }, { id: "bob" }];
-  const roles = { ada: "admin", deleted: "guest" };
-
-  it.each<[string, object, (state: Row) => unknown]>([
-    [
-      "and drops a row that no ID refers to",
-      { people, roles },
-      (old) => ({ people: old.people.map(({ id }: Row) => ({ id, role: old.roles[id] ?? "" })) }),
-    ],
-    [
-      "and stores undefined for a missing one",
-      { people: new Map([1, 2].map((id) => [id, {}])), roles: { 1: "admin" } },
-      (old) => {
-        for (const [id, row] of old.people) row.role = old.roles[id];
-      },
-    ],
-    [
-      "that is empty",
-      { people, roles: {} },
-      (old) => {
-        for (const row of old.people) row.role = old.roles[row.id];
-      },
-    ],
-  ])("is accepted %s", async (_what, state, step) => {
-    const copy = structuredClone(state);
-    expect(await migrate(state, {}, step)).toEqual(step(copy) ?? copy);
-  });
-
-  it("is told from one whose misspelled name is also a stored value", async () => {
-    const ledger = new Map([[1, { type: "credit", credits: 5 }]]);
-    const step = rebuild((row) => ({ type: row.type, points: row.credit ?? 0 }));
-    await expect(migrate(ledger, new Map(), step)).rejects.toThrow('loses "credits"');
-  });
-});
-
 const users = { admin: { role: "admin" }, bob: { role: "guest" } };
 it("accepts a declared field that is undefined beside a dropped one", async () => {
-  const step: Migration = () => ({ settings: { theme: undefined } });
+  const step: Run = () => ({ settings: { theme: undefined } });
   const initial = { settings: { theme: undefined } };
   expect(await migrate({ settings: { color: "red" } }, initial, step)).toEqual(initial);
 });
@@ -274,7 +264,7 @@ it.each<[string, object, object, (state: never) => unknown]>([
     (all: Map<number, object>) => all.get(1),
   ],
 ])("refuses a migration that returns one part of %s", async (_what, state, initial, step) => {
-  await expect(migrate(state, initial, step as Migration)).rejects.toThrow("returned one part");
+  await expect(migrate(state, initial, step as Run)).rejects.toThrow("returned one part");
 });
 
 it("refuses the result of a splice that removes nothing", async () => {
@@ -290,20 +280,25 @@ it("accepts a copy of a part, and a part of the newly declared kind", async () =
 });
 
 it("copies an object that a migration stores twice, unless it may be a reference", async () => {
-  const index: Migration = ({ a }) => ({ a: { first: a }, b: a });
+  const index: Run = ({ a }) => ({ a: { first: a }, b: a });
   await expect(async () => migrate({ a: {} }, { a: {}, b: {} }, index)).rejects.toThrow(
     "state.b is the same object as state.a.first",
   );
-  const split: Migration = ({ a }) => ({ a, b: a });
-  const change: Migration = ({ b }) => void Object.assign(b as never, { n: 2 });
-  expect(await migrate({ a: { n: 1 } }, { a: {}, b: {} }, split, change)).toEqual({
+  const split: Run = ({ a }) => ({ a, b: a });
+  const change: Run = ({ b }) => void Object.assign(b as never, { n: 2 });
+  const initial = { a: {}, b: {} };
+  const steps = [
+    { from: { a: {} }, run: split },
+    { from: initial, run: change },
+  ];
+  expect(await migrateFrom({ a: { n: 1 } }, initial, ...steps)).toEqual({
     a: { n: 1 },
     b: { n: 2 },
   });
 });
 
 it("refuses only the states that need a deleted migration, or a later version", () => {
-  const migrations = { 3: () => undefined };
+  const migrations = { 3: migration({ from: {}, run: () => undefined }) };
   const { testClient } = defineStateMachine({
     name: "a",
     version: 3,

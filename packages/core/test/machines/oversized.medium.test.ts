@@ -93,7 +93,7 @@ describe("an oversized change", () => {
     const { testClient } = defineStateMachine({
       name: "app",
       version: 2,
-      migrations: { 2: () => ({ tree }) },
+      migrations: { 2: { from: {}, run: () => ({ tree }) } },
       state: {},
       commands: {},
       queries: {},

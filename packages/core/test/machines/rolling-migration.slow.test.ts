@@ -19,14 +19,14 @@ const defineTotal = (release = 0) =>
 
 const rename = ({ total }: { total: number }) => ({ count: total });
 const defineCount = (
-  migration = rename,
+  run = rename,
   options: { version?: number; release?: number; minCallerVersion?: number } = {},
 ) =>
   defineStateMachine({
     name: "counter",
     version: 2,
     minCallerVersion: 1,
-    migrations: { 2: migration },
+    migrations: { 2: { from: { total: 0 }, run } },
     state: { count: 0 },
     commands: { add: (state) => ++state.count },
     queries: { read: ({ count }) => count },

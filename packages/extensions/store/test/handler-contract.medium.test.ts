@@ -220,7 +220,7 @@ describe("a typed machine's async context", () => {
       name: "migrated",
       version: 2,
       state: { seen: "" },
-      migrations: { 2: () => ({ seen: swapUser("migration") }) },
+      migrations: { 2: { from: {}, run: () => ({ seen: swapUser("migration") }) } },
       commands: { write: () => swapUser("command") },
       queries: { read: () => swapUser("query"), seen: ({ seen }) => seen },
     });

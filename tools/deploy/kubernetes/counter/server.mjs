@@ -3,7 +3,7 @@
 import { createServer } from "node:http";
 import { closeOnSignal, createNode, defineStateMachine, readEnvironment } from "@octopii/core";
 import { createHttpHandler } from "@octopii/http";
-import { defineStore, startNode, table } from "@octopii/store";
+import { defineStore, migration, startNode, table } from "@octopii/store";
 
 const { KIND, PORT, RELEASE } = process.env;
 const version = Number.parseInt(RELEASE, 10);
@@ -14,14 +14,17 @@ function convert(amount) {
   return amount * 10;
 }
 
-const listMigrations = (migrate) =>
-  Object.fromEntries(Array.from({ length: version - 1 }, (_, index) => [index + 2, migrate]));
+const listMigrations = (declared) =>
+  Object.fromEntries(Array.from({ length: version - 1 }, (_, index) => [index + 2, declared]));
 
 async function startTyped() {
   const counter = defineStateMachine({
     name: "counter",
     version,
-    migrations: listMigrations(({ amount }) => ({ amount: convert(amount) })),
+    migrations: listMigrations({
+      from: { amount: 0 },
+      run: ({ amount }) => ({ amount: convert(amount) }),
+    }),
     state: { amount: 0 },
     commands: {
       add(state) {
@@ -40,7 +43,9 @@ async function startStore() {
   const counter = defineStore({
     name: "counter",
     version,
-    migrations: listMigrations(({ db }) => void db.amounts.set("", convert(db.amounts.get("")))),
+    migrations: listMigrations(
+      migration({ from: { amounts: table() }, rows: { amounts: convert } }),
+    ),
     tables: { amounts: table() },
     commands: {
       add({ db }) {

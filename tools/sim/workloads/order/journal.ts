@@ -1,5 +1,6 @@
 import {
   defineStateMachine,
+  migration,
   Rejection,
   type Replicated,
   type StateMachine,
@@ -33,7 +34,7 @@ const define = (version: number) =>
     name: "journal",
     version,
     minCallerVersion: 1,
-    migrations: version === 1 ? {} : { 2: () => undefined },
+    migrations: version === 1 ? {} : { 2: migration({ from: { text: "" }, run: () => undefined }) },
     // No jump of the clocks may let a key expire.
     idempotency: { retentionMs: 2 ** 42 },
     state: { text: "" },

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import {
   defineStateMachine,
+  type Migration,
+  migration,
   Rejection,
   type StateMachineDefinition,
 } from "../../../../packages/core/src/index.ts";
@@ -55,6 +57,28 @@ export function checkLedger({ version, total, receipts, recent }: Ledger): void 
   assert.deepEqual(recent, [...receipts.keys()].slice(-maxRecent));
 }
 
+const createLedger = (version: number): Ledger => ({
+  version,
+  total: 0,
+  receipts: new Map(),
+  recent: [],
+  collections: createCollections(),
+});
+
+/** No release before the migration has `factor`, so every deploy must first add it from `from`. */
+const declareMigration = (version: number, isFaulty: boolean): Migration =>
+  migration({
+    from: { ...createLedger(version - 1), factor: 10 },
+    run(state) {
+      state.total *= state.factor;
+      state.version = version;
+      Reflect.deleteProperty(state, "factor");
+      if (!isFaulty) return;
+      sometimes("typed: migration failed");
+      throw new Error("This migration is faulty.");
+    },
+  });
+
 /** Defines a release. The simulator reports a failed assertion in a handler as a violation. */
 export function defineLedger(
   { release, version, minCallerVersion, isFaulty }: Build,
@@ -68,29 +92,16 @@ export function defineLedger(
     assert.equal(state.version, version, "a call ran on the state of another version");
     assert(caller.release <= release, "a call ran on older code than its caller's");
   };
-  const migrations: Record<number, (state: Ledger) => void> = {};
+  const migrations: Record<number, Migration> = {};
   for (let next = 2; next <= version; next++)
-    migrations[next] = (state) => {
-      state.total *= 10;
-      state.version = next;
-      if (!isFaulty || next < version) return;
-      sometimes("typed: migration failed");
-      throw new Error("This migration is faulty.");
-    };
-  const initial: Ledger = {
-    version,
-    total: 0,
-    receipts: new Map(),
-    recent: [],
-    collections: createCollections(),
-  };
+    migrations[next] = declareMigration(next, isFaulty && next === version);
   return defineStateMachine({
     name: "ledger",
     release,
     version,
     minCallerVersion,
     migrations,
-    state: { ...initial, [`addedBy${release}`]: release } as Ledger,
+    state: { ...createLedger(version), [`addedBy${release}`]: release } as Ledger,
     commands: {
       // `SessionFaults` calls these from a client.
       internal: { access: "internal", run: () => assert.fail("a client ran an internal command") },

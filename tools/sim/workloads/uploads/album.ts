@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import {
   defineStateMachine,
+  migration,
   Rejection,
   type StateMachine,
   type StateMachineDefinition,
@@ -20,6 +21,8 @@ interface Album {
   covers: Set<string>;
 }
 
+const initial: Album = { rows: new Map(), covers: new Set() };
+
 type Commands = {
   store(state: Album, input: { number: number; ref: string }): void;
   edit(state: Album, number: number): void;
@@ -34,8 +37,8 @@ export const defineAlbum = (version: number): StateMachineDefinition<Commands, o
     version,
     minCallerVersion: 1,
     files: { graceMs },
-    migrations: version === 1 ? {} : { 2: migrate },
-    state: { rows: new Map(), covers: new Set() } as Album,
+    migrations: version === 1 ? {} : { 2: migration({ from: initial, run: migrate }) },
+    state: initial,
     commands: {
       store(state: Album, { number, ref }: { number: number; ref: string }) {
         if (number % 8 === 1) state.covers = new Set([ref]);

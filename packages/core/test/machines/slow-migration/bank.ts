@@ -16,7 +16,7 @@ export function defineBank(version: number, onMigration: () => void = () => unde
     name: "bank",
     version,
     minCallerVersion: 1,
-    migrations: version === 1 ? {} : { 2: convert },
+    migrations: version === 1 ? {} : { 2: { from: state, run: convert } },
     state,
     commands: {
       open(accounts, ids: number[]) {

@@ -15,7 +15,13 @@ function end(_: object, result: string): void {
 const older = { name: "shop", version: 4, release: 70 };
 const newer = { name: "shop", version: 5, release: 71, migrations: { 5: () => undefined } };
 const defineShop = (code: typeof older) =>
-  defineStateMachine({ ...code, state: {}, commands: { pay: end }, queries: { find: end } });
+  defineStateMachine({
+    ...code,
+    migrations: code === older ? {} : { 5: { from: {}, run: () => undefined } },
+    state: {},
+    commands: { pay: end },
+    queries: { find: end },
+  });
 
 async function readVersions(node: ObservedNode): Promise<number[]> {
   const registry = new Registry();
