@@ -1,8 +1,8 @@
-import { copyToOwnBuffer, minFreedBytes, readU32 } from "@octopii/common";
+import { copyToOwnBuffer, minFreedBytes, RecentBytes, readU32 } from "@octopii/common";
 import type { Codec } from "../codecs/codec.ts";
 import { createCreditFrame, type OutgoingFrame } from "../frames/frame-encoder.ts";
 import { frameCostBytes, lengthBytes, streamWindowBytes } from "../frames/frame-format.ts";
-import { RecentBytes, type WindowPool } from "./window-pool.ts";
+import type { WindowPool } from "./window-pool.ts";
 
 /** Connects a {@link MessageReceiver} to its call. */
 export interface ReceiverLink {
@@ -188,7 +188,11 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
   #resizeWindow(cost: number, arrivedAt: number): void {
     const { windows } = this.#link.frames;
     this.#recent ??= new RecentBytes();
-    const recent = this.#recent.add(cost, arrivedAt, windows.getHorizonStart(windows.now()));
+    const recent = this.#recent.add(
+      cost,
+      arrivedAt,
+      windows.transport.getHorizonStart(windows.now()),
+    );
     // Rounding down ignores the few bytes by which a sender overdraws its credit.
     const wanted = recent - (recent % creditStepBytes) - streamWindowBytes;
     // The window shrinks by withholding credit, but by at most half in each round trip.
