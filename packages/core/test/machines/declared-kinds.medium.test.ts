@@ -5,11 +5,9 @@ import { defineStateMachine, migration } from "../../src/index.ts";
 import { decodeSnapshot } from "../../src/machines/typed/stored-format.ts";
 import { copySnapshot, readChunks, ScriptedReplica } from "../support/typed-replica.ts";
 
-const atVersion = (version: number) => ({ getClusterVersion: () => version });
-
 /** Returns a replica of the definition with `state`, on the data of `source`. */
-async function reopen(source: ScriptedReplica<object>, state: object, version = 3) {
-  const replica = new ScriptedReplica(state, atVersion(version));
+async function reopen(source: ScriptedReplica<object>, state: object) {
+  const replica = new ScriptedReplica(state);
   replica.dropPending();
   await copySnapshot(source.machine, replica.machine);
   return replica;
@@ -26,21 +24,21 @@ it.each<[string, object, object]>([
   ["definition has a Temporal.Instant", { a: new Date(0) }, { a: new Temporal.Instant(0n) }],
   ["as a Temporal.Instant", { a: new Temporal.Instant(0n) }, { a: new Temporal.Duration() }],
 ])("refuses a field of another kind: %s", async (message, before, after) => {
-  const next = await reopen(new ScriptedReplica(before, atVersion(3)), after);
+  const next = await reopen(new ScriptedReplica(before), after);
   expect(() => next.hooks.tryMigration(1_000)).toThrow(message);
   await expect(next.read(() => 1)).rejects.toThrow(message);
   await expect(next.write(() => 1)).rejects.toThrow(message);
 });
 
 it("compares no stored value, and takes null for any kind", async () => {
-  const first = new ScriptedReplica<object>({ a: [], b: null, c: 0 }, atVersion(3));
+  const first = new ScriptedReplica<object>({ a: [], b: null, c: 0 });
   await first.write((state) => void Object.assign(state, { a: "all", b: 1 }));
   const next = await reopen(first, { a: [], b: "", c: null });
   expect(await next.read((state) => state)).toEqual({ a: "all", b: 1, c: 0 });
 });
 
 it("remembers the kind of a field that a release has removed", async () => {
-  const second = await reopen(new ScriptedReplica<object>({ a: new Set() }, atVersion(3)), {
+  const second = await reopen(new ScriptedReplica<object>({ a: new Set() }), {
     b: 0,
   });
   await second.write(() => 1);
@@ -49,15 +47,16 @@ it("remembers the kind of a field that a release has removed", async () => {
 
 it("serves a rollback from a release that gave a kind to an empty field", async () => {
   const first = { a: undefined, b: null };
-  const canary = await reopen(new ScriptedReplica<object>(first, atVersion(3)), { a: 0, b: [] });
+  const canary = await reopen(new ScriptedReplica<object>(first), { a: 0, b: [] });
   await canary.write(() => 1);
   const rolledBack = await reopen(canary, first);
   expect(rolledBack.hooks.hasNewFields).toBe(false);
   expect(await rolledBack.read((state) => state)).toEqual(first);
 });
 
-it("records no kind before cluster version 3, and then adopts those of the leader", async () => {
-  const old = new ScriptedReplica<object>({ a: new Set() }, atVersion(2));
+it("adopts the leader's kinds for a state that has recorded none", async () => {
+  // Like a release before cluster version 3, this replica records no kinds: it has no room for them.
+  const old = new ScriptedReplica<object>({ a: new Set() }, { maxEntryBytes: 64 });
   await old.write(() => 1);
   expect(Object.keys(await readSchema(old))).toEqual(["version", "fields"]);
   expect(old.hooks.hasNewFields).toBe(false);
@@ -74,7 +73,7 @@ it("records no kind before cluster version 3, and then adopts those of the leade
 
 it("starts with an initial state whose kinds would not fit in an entry", async () => {
   const state = Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`f${at}`, 0]));
-  const replica = new ScriptedReplica(state, { ...atVersion(3), maxEntryBytes: 2_000 });
+  const replica = new ScriptedReplica(state, { maxEntryBytes: 2_000 });
   expect(await replica.write(() => 1)).toBe(1);
 });
 

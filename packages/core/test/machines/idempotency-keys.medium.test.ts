@@ -141,20 +141,3 @@ it("keeps the keys through a purge, and nothing that their outcomes quote", asyn
   ]);
   expect(await run(client.read())).toBe(5);
 });
-
-it("waits for the cluster's version, and names the member that holds it back", async () => {
-  const cluster = await startCluster(bank.create, {
-    dependencies: (id) => ({ maxClusterVersion: id === 3 ? 1 : 2 }),
-  });
-  const { run, world } = cluster;
-  const remote = createClient({ addresses: ["n1:7000"] }, getSystem(world.process("client")));
-  const clients = [bank.client(cluster.node(1)), bank.client(remote)];
-  for (const client of clients)
-    await expect(run(client.pay(ada, { ...key("a"), timeoutMs: 500 }))).rejects.toMatchObject({
-      outcome: "failed",
-      message: expect.stringContaining("older release of Octopii: 3."),
-    });
-  const waiting = Promise.all(clients.map((client) => client.pay(ada, key("a"))));
-  await cluster.startNode(3, { dependencies: { maxClusterVersion: 2 } });
-  expect(await run(waiting)).toEqual([receipt, receipt]);
-});
