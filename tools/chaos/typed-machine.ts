@@ -1,4 +1,4 @@
-import { defineStateMachine, migration } from "../../packages/core/src/index.ts";
+import { defineStateMachine } from "../../packages/core/src/index.ts";
 import { migratedRows } from "./application.ts";
 
 interface State {
@@ -35,9 +35,7 @@ export function defineTypedMachine(version: number) {
     name: "chaos",
     version,
     minCallerVersion: 1,
-    migrations: Object.fromEntries(
-      versions.map((to) => [to, migration({ from: initial, run: migrate })]),
-    ),
+    migrations: Object.fromEntries(versions.map((to) => [to, { from: initial, run: migrate }])),
     state: initial,
     commands: {
       append,

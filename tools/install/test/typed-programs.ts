@@ -1,5 +1,5 @@
 const imports = `
-import { type Client, defineStateMachine, type Immutable, migration } from "@octopii/core";
+import { type Client, defineStateMachine, type Immutable } from "@octopii/core";
 import { z } from "zod";
 declare const client: Client;
 `;
@@ -89,12 +89,12 @@ const migrations = `
 const v1 = { users: [""] };
 const v2 = { accounts: [""] };
 defineStateMachine({ name: "a", version: 5, state: v2, commands: {}, queries: {}, migrations: {
-  2: migration({ from: v1, run: (old) => ({ accounts: old.users }) }),
-  3: migration({ from: v2, run(old) { old.accounts.pop(); } }),
+  2: { from: v1, run: (old) => ({ accounts: old.users }) },
+  3: { from: v2, run(old) { old.accounts.pop(); } },
   // @ts-expect-error The property is misspelled.
-  4: migration({ from: v2, run: (old) => ({ users: old.acounts }) }),
+  4: { from: v2, run: (old) => ({ users: old.acounts }) },
   // @ts-expect-error The result's property is misspelled.
-  5: migration({ from: v1, run: (old) => ({ acounts: old.users }) }),
+  5: { from: v1, run: (old) => ({ acounts: old.users }) },
 } });
 `;
 

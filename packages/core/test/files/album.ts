@@ -1,5 +1,5 @@
 import type { ClusterSettings } from "@octopii/test-helpers/simulated-cluster";
-import { defineStateMachine, type Files, migration, type Replicated } from "../../src/index.ts";
+import { defineStateMachine, type Files, type Replicated } from "../../src/index.ts";
 import { startFiles } from "./support.ts";
 
 export const hourMs = 3_600_000;
@@ -20,7 +20,7 @@ export const defineAlbum = (graceMs?: number, migrate?: (state: Album) => void) 
     ...(migrate && {
       version: 2,
       minCallerVersion: 1,
-      migrations: { 2: migration({ from: state, run: migrate }) },
+      migrations: { 2: { from: state, run: migrate } },
     }),
     state,
     commands: {

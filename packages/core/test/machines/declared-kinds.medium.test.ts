@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it } from "vitest";
-import { defineStateMachine, migration } from "../../src/index.ts";
+import { defineStateMachine } from "../../src/index.ts";
 import { decodeSnapshot } from "../../src/machines/typed/stored-format.ts";
 import { copySnapshot, readChunks, ScriptedReplica } from "../support/typed-replica.ts";
 
@@ -87,10 +87,10 @@ it("keeps a node unready until its release has a migration, even without any com
   await world.runFor(8_000);
   expect(node(2).status()).toMatchObject({ cannotUseState: true });
   expect(await run(first.client(node(1)).read())).toEqual({ blocked: new Set(["eve"]) });
-  const convert = migration({
+  const convert = {
     from: { blocked: new Set<string>() },
-    run: ({ blocked }) => ({ blocked: [...blocked] }),
-  });
+    run: ({ blocked }: { blocked: Set<string> }) => ({ blocked: [...blocked] }),
+  };
   const migrated = defineStateMachine({ ...changed, version: 2, migrations: { 2: convert } });
   await powerCycle([1, 2, 3], 0, migrated.create);
   expect(await run(migrated.client(node(2)).read())).toEqual({ blocked: ["eve"] });

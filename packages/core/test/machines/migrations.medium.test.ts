@@ -2,7 +2,7 @@ import { inspect } from "node:util";
 import { noopLogger } from "@octopii/common";
 import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it, vi } from "vitest";
-import { cloneState, defineStateMachine, type Migration, migration } from "../../src/index.ts";
+import { cloneState, defineStateMachine, type Migration } from "../../src/index.ts";
 
 type Run = (state: Record<string, never>) => unknown;
 
@@ -42,12 +42,12 @@ it.each([20, 2_000])("renames a map of %i rows on a cluster", async (length) => 
 it("keeps the guests if the release that added the setting was skipped", async () => {
   const users = new Map(Array.from({ length: 100 }, (_, id) => [id, { isGuest: id % 2 === 0 }]));
   const from = { users: new Map<number, { isGuest: boolean }>(), keepsGuests: true };
-  const removeGuests = migration({
+  const removeGuests = {
     from,
     run({ users, keepsGuests }) {
       for (const [id, user] of users) if (user.isGuest && !keepsGuests) users.delete(id);
     },
-  });
+  } satisfies Migration<typeof from>;
   const first = define({ users });
   const third = define({ ...from, keepsGuests: false }, removeGuests);
   const { run, node, powerCycle } = await startCluster(first.create);
@@ -74,9 +74,11 @@ it("shows each migration the initial values of its from, and none of a later ver
 describe("a stored field that from omits", () => {
   const stored = { a: 1, extra: 2, n: { b: 3, extra: 4 } };
   const from = { a: 0, n: { b: 0 } };
-  const keep = migration({ from, run: (old) => ({ ...old, a: old.a * 10 }) });
-  const dropTop = migration({ from, run: ({ a, n }) => ({ a, n }) });
-  const dropNested = migration({ from, run: (old) => ({ ...old, n: { b: old.n.b } }) });
+  const keep = { from, run: (old) => ({ ...old, a: old.a * 10 }) } satisfies Migration<typeof from>;
+  const dropTop = { from, run: ({ a, n }) => ({ a, n }) } satisfies Migration<typeof from>;
+  const dropNested = { from, run: (old) => ({ ...old, n: { b: old.n.b } }) } satisfies Migration<
+    typeof from
+  >;
 
   it("is carried over", async () => {
     expect(await migrateFrom(stored, from, keep, keep)).toEqual({ ...stored, a: 100 });
@@ -94,19 +96,23 @@ describe("a stored field that from omits", () => {
   });
 
   it("must not be dropped if only a skipped release has stored it", async () => {
-    const add = migration({ from, run: (old) => ({ ...old, sum: old.a + old.n.b }) });
+    const add = { from, run: (old) => ({ ...old, sum: old.a + old.n.b }) } satisfies Migration<
+      typeof from
+    >;
     await expect(migrateFrom(from, { ...from, sum: 0 }, add, dropTop, keep)).rejects.toThrow(
       'migrations[3] drops the stored field "sum"',
     );
   });
 
   it("may be dropped once it is declared, or with the declared object that has it", async () => {
-    const drop = migration({ from: { ...from, extra: 0 }, run: ({ a }) => ({ a }) });
+    const drop = { from: { ...from, extra: 0 }, run: ({ a }) => ({ a }) } satisfies Migration<
+      typeof from
+    >;
     expect(await migrateFrom(stored, { a: 0 }, drop)).toEqual({ a: 1 });
   });
 
   it("is no row of an object that from declares as empty", async () => {
-    const clear = migration({ from: { rows: {} }, run: () => ({ rows: {} }) });
+    const clear = { from: { rows: {} }, run: () => ({ rows: {} }) };
     expect(await migrateFrom({ rows: { x: 1 } }, { rows: {} }, clear)).toEqual({ rows: {} });
   });
 });
@@ -298,7 +304,7 @@ it("copies an object that a migration stores twice, unless it may be a reference
 });
 
 it("refuses only the states that need a deleted migration, or a later version", () => {
-  const migrations = { 3: migration({ from: {}, run: () => undefined }) };
+  const migrations = { 3: { from: {}, run: () => undefined } };
   const { testClient } = defineStateMachine({
     name: "a",
     version: 3,

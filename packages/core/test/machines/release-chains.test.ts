@@ -2,7 +2,7 @@
 import { defaultMaxEntryBytes, noopLogger } from "@octopii/common";
 import { createRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { defineStateMachine, type Migration, migration, type Restorable } from "../../src/index.ts";
+import { defineStateMachine, type Migration, type Restorable } from "../../src/index.ts";
 import { type ExecutorHooks, getExecutorHooks } from "../../src/types/executor-hooks.ts";
 import { copySnapshot } from "../support/typed-replica.ts";
 
@@ -90,7 +90,7 @@ function drawRelease(previous: Release, random: Random, newName: string): Releas
     return copy;
   };
   const run = random.chance(1, 2) ? model : rebuild;
-  const migrations = [...previous.migrations, migration({ from: previous.state, run })];
+  const migrations = [...previous.migrations, { from: previous.state, run }];
   return { state, migrations, model };
 }
 
@@ -161,7 +161,7 @@ it.each([
     },
   },
 ])("gives the state of 0.1.0 after the upgrade step: $name", async ({ states, runs, expected }) => {
-  const migrations = runs.map((run, at) => migration({ from: states[at] as State, run }));
+  const migrations = runs.map((run, at) => ({ from: states[at] as State, run }));
   const releases = states.map((state, at) => ({ state, migrations: migrations.slice(0, at) }));
   const stored = { accounts: new Map([[1, { dollars: 3 }]]), nextId: 2 };
   expect(await deploy(releases, stored)).toEqual(expected);

@@ -3,7 +3,7 @@
 import { createServer } from "node:http";
 import { closeOnSignal, createNode, defineStateMachine, readEnvironment } from "@octopii/core";
 import { createHttpHandler } from "@octopii/http";
-import { defineStore, migration, startNode, table } from "@octopii/store";
+import { defineStore, startNode, table } from "@octopii/store";
 
 const { KIND, PORT, RELEASE } = process.env;
 const version = Number.parseInt(RELEASE, 10);
@@ -43,9 +43,7 @@ async function startStore() {
   const counter = defineStore({
     name: "counter",
     version,
-    migrations: listMigrations(
-      migration({ from: { amounts: table() }, rows: { amounts: convert } }),
-    ),
+    migrations: listMigrations({ from: { amounts: table() }, rows: { amounts: convert } }),
     tables: { amounts: table() },
     commands: {
       add({ db }) {

@@ -1,6 +1,5 @@
 import {
   defineStateMachine,
-  migration,
   Rejection,
   type Replicated,
   type StateMachine,
@@ -34,7 +33,7 @@ const define = (version: number) =>
     name: "journal",
     version,
     minCallerVersion: 1,
-    migrations: version === 1 ? {} : { 2: migration({ from: { text: "" }, run: () => undefined }) },
+    migrations: version === 1 ? {} : { 2: { from: { text: "" }, run: () => undefined } },
     // No jump of the clocks may let a key expire.
     idempotency: { retentionMs: 2 ** 42 },
     state: { text: "" },

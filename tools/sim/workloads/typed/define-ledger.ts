@@ -3,7 +3,6 @@ import { randomUUID } from "node:crypto";
 import {
   defineStateMachine,
   type Migration,
-  migration,
   Rejection,
   type StateMachineDefinition,
 } from "../../../../packages/core/src/index.ts";
@@ -66,18 +65,20 @@ const createLedger = (version: number): Ledger => ({
 });
 
 /** No release before the migration has `factor`, so every deploy must first add it from `from`. */
-const declareMigration = (version: number, isFaulty: boolean): Migration =>
-  migration({
-    from: { ...createLedger(version - 1), factor: 10 },
-    run(state) {
-      state.total *= state.factor;
-      state.version = version;
-      Reflect.deleteProperty(state, "factor");
-      if (!isFaulty) return;
-      sometimes("typed: migration failed");
-      throw new Error("This migration is faulty.");
-    },
-  });
+const declareMigration = (
+  version: number,
+  isFaulty: boolean,
+): Migration<Ledger & { factor: number }> => ({
+  from: { ...createLedger(version - 1), factor: 10 },
+  run(state) {
+    state.total *= state.factor;
+    state.version = version;
+    Reflect.deleteProperty(state, "factor");
+    if (!isFaulty) return;
+    sometimes("typed: migration failed");
+    throw new Error("This migration is faulty.");
+  },
+});
 
 /** Defines a release. The simulator reports a failed assertion in a handler as a violation. */
 export function defineLedger(

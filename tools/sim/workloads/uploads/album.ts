@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
 import {
   defineStateMachine,
-  migration,
   Rejection,
   type StateMachine,
   type StateMachineDefinition,
@@ -37,7 +36,7 @@ export const defineAlbum = (version: number): StateMachineDefinition<Commands, o
     version,
     minCallerVersion: 1,
     files: { graceMs },
-    migrations: version === 1 ? {} : { 2: migration({ from: initial, run: migrate }) },
+    migrations: version === 1 ? {} : { 2: { from: initial, run: migrate } },
     state: initial,
     commands: {
       store(state: Album, { number, ref }: { number: number; ref: string }) {

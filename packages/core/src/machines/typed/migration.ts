@@ -2,8 +2,17 @@ import { checkArgument, checkOptions, createArgumentError, isObject, rule } from
 import { aHandler } from "./define-handlers.ts";
 import type { Leaf } from "./state-types.ts";
 
-/** Converts a typed machine's state to the next version. Declare one with {@link migration}. */
-export interface Migration<From extends object = object, Result = unknown> {
+/**
+ * Converts a typed machine's state to the next version. `defineStateMachine` infers its types.
+ * Elsewhere, write `satisfies Migration<typeof oldState>`. A returned state is checked against the
+ * next migration's `from`, or else the definition's `state`. If it drops or renames a field, the
+ * compiler requires every field of that declaration.
+ *
+ * A stored field that `from` omits is carried over. The migration fails if its result lacks such a
+ * field, or one that both declarations have. It also fails if it stores a new `NaN`, or leaves a
+ * declared field undefined or as another kind of object.
+ */
+export interface Migration<From extends object = object> {
   /**
    * The `state` of the previous version's last release. A stored state may be from an earlier
    * release, so it first gets the initial value of each field that it has never had.
@@ -14,28 +23,23 @@ export interface Migration<From extends object = object, Result = unknown> {
    * modifies it a body in braces. To keep only a part that has the state's kind, return
    * `cloneState(part)`. New fields that the result lacks then get their initial values.
    */
-  run(state: From): Result;
+  run(state: From): unknown;
 }
 
-/**
- * Declares a migration for `defineStateMachine`. `from` types the state that `run` reads. A
- * returned state is checked against the next migration's `from`, or else the definition's `state`.
- * If it drops or renames a field, the compiler requires every field of that declaration.
- *
- * A stored field that `from` omits is carried over. The migration fails if its result lacks such a
- * field, or one that both declarations have. It also fails if it stores a new `NaN`, or leaves a
- * declared field undefined or as another kind of object.
- */
-export function migration<From extends object, Result>(declaration: {
-  readonly from: From;
-  readonly run: (state: NoInfer<From>) => Result;
-}): Migration<From, Result> {
-  return declaration;
-}
+/** Types the parameter of each `run`. `Froms` has the `from` of each version. */
+export type InferredMigrations<Froms> = {
+  readonly [Version in keyof Froms]?: {
+    readonly from: Froms[Version];
+    readonly run: (state: NoInfer<Froms[Version]>) => unknown;
+  };
+};
 
 /** The type that each of a definition's migrations must also have. */
 export type CheckedMigrations<Migrations, State> = {
-  readonly [Key in keyof Migrations]: Migrations[Key] extends Migration<infer From, infer Result>
+  readonly [Key in keyof Migrations]: Migrations[Key] extends {
+    readonly from: infer From;
+    run(state: never): infer Result;
+  }
     ? { run(state: never): ExpectedState<Result, From, NextState<Migrations, Key, State>> }
     : unknown;
 };
@@ -120,7 +124,7 @@ export function checkMigrations(migrations: object, version: number): void {
     if (typeof declared !== "object" || declared === null)
       throw createArgumentError(
         caller,
-        `${name} must declare the state that it reads. Write migration({ from: oldState, run: (state) => { ... } }), and copy oldState from the last release of version ${Number(key) - 1} in version control`,
+        `${name} must declare the state that it reads. Write { from: oldState, run: (state) => { ... } }, and copy oldState from the last release of version ${Number(key) - 1} in version control`,
       );
     checkOptions(caller, declared, { from: aPreviousState, run: aHandler }, name);
     checkArgument(caller, `${name}.from`, declared.from, aPreviousState);
