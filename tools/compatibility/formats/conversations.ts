@@ -9,6 +9,7 @@ import {
   keyValueStore,
   verifyBackup,
 } from "../../../packages/core/src/index.ts";
+import { versionMethod } from "../../../packages/core/src/protocol/methods.ts";
 import { createCoordinator } from "../../../packages/extensions/coordination/src/index.ts";
 import {
   connect as connectStore,
@@ -178,6 +179,8 @@ export const coreValues: Format = defineConversation(async (world, tap) => {
   await createNode(getNodeOptions(1, 1), dependencies).start();
   const client = connect(world, tap);
 
+  // A client of 0.1.0 asks for the version before it sends such a value.
+  await client.call(versionMethod, 3);
   assertSame(await mirror.client(client).echo(newValues), newValues);
   // The reference depends on a random key, so no later call may contain it.
   assert.match(await client.files.upload(encodeText("content")), /^octopii-file-[\da-f]{64}$/);

@@ -37,7 +37,7 @@ it("selects the highest release before HEAD, or that of HEAD once a file has cha
 
 it("refuses a clone that lacks the history", () => {
   release("v0.1.0");
-  expect(() => findBaseline(root)).toThrow(/84603be.* Use a git clone with the whole history/);
+  expect(() => findBaseline(root)).toThrow(/0b86510.* Use a git clone with the whole history/);
   release("v0.2.0");
   git("clone", "--depth=1", pathToFileURL(root).href, "shallow");
   expect(() => findBaseline(join(root, "shallow"))).toThrow("git fetch --unshallow --tags");

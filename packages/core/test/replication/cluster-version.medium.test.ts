@@ -68,6 +68,7 @@ async function readTotals({ run, nodes }: TestCluster) {
 /** Uses no session, whose commands need version 2. */
 async function propose(cluster: TestCluster, ...commands: Uint8Array[]) {
   const leader = (await cluster.agreeOnLeader()) as EmbeddedNode;
+  await cluster.world.runUntil(() => leader.status().clusterVersion !== undefined);
   await cluster.run(Promise.allSettled(commands.map((one) => leader.proposeAsLeader(one))));
 }
 

@@ -141,7 +141,7 @@ describe("the CA recorded in a data directory", () => {
     await harness.startWriteAndClose(a);
     expect(harness.recorded).toMatchObject({
       format: 3,
-      clusterVersion: 3,
+      clusterVersion: 4,
       cluster: "dev",
       nodeId: 1,
       authorities: [fingerprint],

@@ -10,9 +10,9 @@ it.each([
   await service.start([1]);
   const [version, release, stateVersion] = numbers;
   expect((await octopii("status")).stdout).toContain(
-    `\nNode 1: ${text}Octopii unbuilt, cluster version 3\n`,
+    `\nNode 1: ${text}Octopii unbuilt, cluster version 4\n`,
   );
   expect(JSON.parse((await octopii("status", "--json")).stdout).nodes).toMatchObject([
-    { version, release, stateVersion, octopiiVersion: "unbuilt", clusterVersion: 3 },
+    { version, release, stateVersion, octopiiVersion: "unbuilt", clusterVersion: 4 },
   ]);
 });

@@ -31,6 +31,13 @@ describe("/livez and /readyz", () => {
     expect(await get("/livez")).toBe("200 ok\n");
   });
 
+  it("report why a cluster is too old for the node", async () => {
+    const [{ node, get }] = await createHosts().start();
+    vi.spyOn(node, "status").mockReturnValue({ ...node.status(), versionProblem: "Upgrade 3." });
+    expect(await get("/readyz")).toBe("503 version: Upgrade 3.\n");
+    expect(await get("/livez")).toBe("200 ok\n");
+  });
+
   it("name the members that a bootstrap waits for", async () => {
     const { hosts, run } = createHosts();
     await run(hosts[0].node.start());
