@@ -32,7 +32,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     run: async () => (await import("./typed/typed.ts")).benchTyped(),
   },
   files: {
-    summary: "replicated files, large and small, against the object store of NATS",
+    summary: "replicated files, large and small, against NATS and express.static",
     run: async () => (await import("./files/files.ts")).benchFiles(),
   },
   quiet: {

@@ -14,6 +14,11 @@ export function importCore(directory: string): Promise<typeof import("@octopii/c
   return import(pathToFileURL(join(directory, "packages/core/dist/index.js")).href);
 }
 
+/** Loads the build of `@octopii/http` in the checkout at `directory`. */
+export function importHttp(directory: string): Promise<typeof import("@octopii/http")> {
+  return import(pathToFileURL(join(directory, "packages/extensions/http/dist/index.js")).href);
+}
+
 /** Loads the build of `@octopii/store` in the checkout at `directory`. */
 export function importStore(directory: string): Promise<typeof import("@octopii/store")> {
   return import(pathToFileURL(join(directory, "packages/extensions/store/dist/index.js")).href);

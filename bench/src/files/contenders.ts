@@ -9,6 +9,7 @@ import {
   type ProbedMember,
 } from "../cluster/probed-member.ts";
 import { isContending } from "../cluster/settings.ts";
+import type { BuildName } from "./compare-builds.ts";
 import type { NodeProbes } from "./files-process.ts";
 import { createNatsCluster } from "./nats-cluster.ts";
 
@@ -17,7 +18,7 @@ export type Caller = ProbedMember<NodeProbes>;
 
 /** Three servers and a client, each in its own process. They have not started. */
 export interface Contender {
-  readonly name: "this build" | "control" | "baseline" | "nats";
+  readonly name: BuildName | "nats";
   readonly directory: string;
   readonly processes: readonly Member[];
   /** The addresses at which the servers accept clients. */
@@ -27,14 +28,22 @@ export interface Contender {
   findCaller(role: Role): Promise<Caller>;
 }
 
-/** Returns this build, and the selected contenders that are not missing. */
-export async function createContenders(parent: string): Promise<Contender[]> {
-  const contenders = [await createOctopii("this build", checkout, parent)];
-  if (isContending("nats")) contenders.push(...(await createNats(parent)));
+/** Returns this build, and the selected ones that are not missing. */
+export function listBuilds(): { name: BuildName; checkout: string }[] {
+  const builds: ReturnType<typeof listBuilds> = [{ name: "this build", checkout }];
   // Two clusters of one build differ too. The control shows by how much.
-  if (isContending("control")) contenders.push(await createOctopii("control", checkout, parent));
+  if (isContending("control")) builds.push({ name: "control", checkout });
   if (isContending("baseline") && baseline !== undefined)
-    contenders.push(await createOctopii("baseline", baseline, parent));
+    builds.push({ name: "baseline", checkout: baseline });
+  return builds;
+}
+
+/** Returns a cluster of each build, and NATS if it is needed, selected and not missing. */
+export async function createContenders(parent: string, needsNats: boolean): Promise<Contender[]> {
+  const contenders: Contender[] = [];
+  for (const build of listBuilds())
+    contenders.push(await createOctopii(build.name, build.checkout, parent));
+  if (needsNats && isContending("nats")) contenders.push(...(await createNats(parent)));
   return contenders;
 }
 

@@ -1,5 +1,8 @@
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { createReadStream, statSync } from "node:fs";
+import { createServer, type RequestListener } from "node:http";
+import type { AddressInfo } from "node:net";
 import type { Readable } from "node:stream";
 import { runRound } from "../cluster/load.ts";
 import { time } from "../load/timing.ts";
@@ -45,8 +48,15 @@ export const mebibyte: number = 1024 * 1024;
 const inFlight = 32;
 
 const toRate = (bytes: number, ms: number): number => ((bytes / mebibyte) * 1_000) / ms;
-const getName = ({ bytes, count }: FileSet, index: number): string =>
+export const getName = ({ bytes, count }: FileSet, index: number): string =>
   `${count}-of-${bytes}/${index % count}`;
+
+/** Starts an HTTP server, and returns its port. Its connections outlast the others' turns. */
+export async function listenOnLoopback(listener: RequestListener): Promise<number> {
+  const server = createServer({ keepAliveTimeout: 0 }, listener).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  return (server.address() as AddressInfo).port;
+}
 
 /** Times a transfer of the file at `path`. */
 export async function measureSend(path: string, send: () => Promise<unknown>): Promise<Sample> {

@@ -2,19 +2,35 @@
  * A node or a client. Arguments: the options of `createNode` or `connect`, the port of its probes,
  * and the checkout whose build it runs.
  */
+import { randomBytes } from "node:crypto";
 import type { Node } from "@octopii/core";
-import { importCore } from "../cluster/checkouts.ts";
+import { importCore, importHttp } from "../cluster/checkouts.ts";
+import { type RoundResult, runRound } from "../cluster/load.ts";
 import { serveProbes } from "../cluster/serve-probes.ts";
-import { createFileProbes, type FileProbes, measureSend, type Sample } from "./file-probes.ts";
+import {
+  createFileProbes,
+  type FileProbes,
+  listenOnLoopback,
+  measureSend,
+  type Sample,
+} from "./file-probes.ts";
 
 export type NodeProbes = FileProbes & {
   isLeader(): boolean;
   /** Sends the large file to one other member over the lane. */
   shipLarge(path: string): Promise<Sample>;
+  /** Writes the same bytes as new files or in commands, one call at a time. */
+  writeAlone(load: {
+    call: "put" | "command";
+    bytes: number;
+    durationMs: number;
+  }): Promise<RoundResult>;
+  /** Serves the files through `toFileResponse`, and returns the port. */
+  serveHttp(): Promise<number>;
 };
 
 const [json = "", port, checkout = ""] = process.argv.slice(2);
-const { connect, createNode, keyValueStore } = await importCore(checkout);
+const { connect, createNode, keyValueClient, keyValueStore } = await importCore(checkout);
 const options = JSON.parse(json);
 
 async function startNode(): Promise<Node> {
@@ -35,4 +51,20 @@ serveProbes(Number(port), {
   isLeader: () => node?.isLeader ?? false,
   shipLarge: (path) =>
     measureSend(path, () => (node as Node).shippingLane.sendFile((options.id % 3) + 1, path)),
+  writeAlone({ call, bytes, durationMs }) {
+    const content = randomBytes(bytes);
+    const kv = keyValueClient(node as Node);
+    return runRound({ inFlight: 1, durationMs }, (index) =>
+      call === "put"
+        ? files.put(`lone/${process.pid}/${index}`, content)
+        : kv.put(String(index % 8), content).then(() => true),
+    );
+  },
+  async serveHttp() {
+    const { sendResponse, toFileResponse } = await importHttp(checkout);
+    return listenOnLoopback((request, response) => {
+      const name = request.url?.slice(1) ?? "";
+      void sendResponse(response, toFileResponse(files, name, request, { type: "image/png" }));
+    });
+  },
 } satisfies NodeProbes);

@@ -7,10 +7,14 @@ import { isContending, isSelected, readSettings } from "../cluster/settings.ts";
 import { runRounds, warmUp } from "../cluster/take-turns.ts";
 import { createRow, expectNone, median, type Row } from "../row.ts";
 import { withDirectory } from "../store/cluster.ts";
+import { benchBulk } from "./bulk.ts";
+import { compareBuilds } from "./compare-builds.ts";
 import { type Contender, createContenders, type Role } from "./contenders.ts";
 import type { RelayOptions, RelayProbes } from "./delay-relay.ts";
 import { mebibyte } from "./file-probes.ts";
+import { benchLonePuts, hasLonePuts } from "./lone-puts.ts";
 import { natsTitle } from "./nats-cluster.ts";
+import { benchServing, servings } from "./serving.ts";
 import { laneWorkload, largeMebibytes, type Workload, workloads } from "./workloads.ts";
 
 /** One contender's part in each round of a workload. */
@@ -28,13 +32,21 @@ const getRowName = (role: Role, { name }: Workload): string => `files/${role}/${
 const listRoles = (workload: Workload): Role[] =>
   (Object.keys(workload.goals) as Role[]).filter((role) => isSelected(getRowName(role, workload)));
 
-/** Compares replicated files with the object store of NATS, and with the bare shipping lane. */
-export function benchFiles(): Promise<Row[]> {
+/**
+ * Compares replicated files with the object store of NATS, the bare shipping lane, express.static
+ * and commands.
+ */
+export async function benchFiles(): Promise<Row[]> {
   const selected = workloads.filter((workload) => listRoles(workload).length > 0);
-  if (selected.length === 0)
-    throw new RangeError("OCTOPII_BENCH_WORKLOADS matches no row. See bench/README.md for names.");
+  const needsClusters = selected.length > 0 || servings.length > 0 || hasLonePuts;
+  const rows = [...(needsClusters ? await benchClusters(selected) : []), ...(await benchBulk())];
+  if (rows.length > 0) return rows;
+  throw new RangeError("OCTOPII_BENCH_WORKLOADS matches no row. See bench/README.md for names.");
+}
+
+function benchClusters(selected: readonly Workload[]): Promise<Row[]> {
   return withDirectory(async (directory) => {
-    const contenders = await createContenders(directory);
+    const contenders = await createContenders(directory, selected.length > 0);
     const relay = await createProbedProcess<RelayProbes>(
       "../files/delay-relay.ts",
       { roundTripMs: 50 } satisfies RelayOptions,
@@ -44,8 +56,9 @@ export function benchFiles(): Promise<Row[]> {
     try {
       relay.start();
       const path = join(directory, "large");
-      for (let left = largeMebibytes; left > 0; left--)
-        appendFileSync(path, randomBytes(mebibyte), { flush: left === 1 });
+      if (selected.some(({ name }) => name === "large-put"))
+        for (let left = largeMebibytes; left > 0; left--)
+          appendFileSync(path, randomBytes(mebibyte), { flush: left === 1 });
       await relay.waitUntilServing();
       for (const { name, client, addresses, findCaller, processes } of contenders) {
         console.error(`files: filling ${name}`);
@@ -58,7 +71,12 @@ export function benchFiles(): Promise<Row[]> {
         }
         await waitUntilIdle(processes);
       }
-      return await compare(selected, contenders, path);
+      const builds = contenders.filter(({ name }) => name !== "nats");
+      return [
+        ...(await compare(selected, contenders, path)),
+        ...(await benchServing(builds, directory, settings)),
+        ...(await benchLonePuts(builds, settings)),
+      ];
     } finally {
       await stopAll(processes, "SIGTERM");
     }
@@ -148,12 +166,7 @@ function createRows(workload: Workload, role: Role, rates: ReadonlyMap<Turn, num
   const nats = { name: natsTitle, samples: find("nats", "client") ?? [] };
   const goalRatio = workload.goals[role] ?? undefined;
   const rows = [createRow(isContending("nats") ? { ...figure, peer: nats, goalRatio } : figure)];
-  for (const other of ["control", "baseline"] as const) {
-    const theirs = find(other);
-    if (theirs === undefined) continue;
-    const peer = { name: other, samples: theirs };
-    rows.push(createRow({ ...figure, name: `${name}-vs-${other}`, peer }));
-  }
+  rows.push(...compareBuilds(figure, (build) => find(build)));
   const lane = find("this build", role, laneWorkload);
   if (lane !== undefined) {
     const peer = { name: "the lane to one member", samples: lane };

@@ -45,7 +45,7 @@ export const workloads: readonly Workload[] = [
   {
     name: "distant-read",
     unit: "MiB/s",
-    goals: { client: null },
+    goals: { client: 1.25 },
     set: distant,
     isDistant: true,
     run: (caller) => caller.call("download", { set: distant, downloads: 1, isDistant: true }),
@@ -67,7 +67,7 @@ export const workloads: readonly Workload[] = [
   {
     name: "256KiB-puts",
     unit: "1/s",
-    goals: { client: null },
+    goals: { client: 1.25 },
     run: (caller, { durationMs }) => caller.call("putMany", { bytes: medium.bytes, durationMs }),
   },
   {
