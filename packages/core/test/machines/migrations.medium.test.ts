@@ -105,9 +105,7 @@ describe("a stored field that from omits", () => {
   });
 
   it("may be dropped once it is declared, or with the declared object that has it", async () => {
-    const drop = { from: { ...from, extra: 0 }, run: ({ a }) => ({ a }) } satisfies Migration<
-      typeof from
-    >;
+    const drop = { from: { ...from, extra: 0 }, run: ({ a }: typeof from) => ({ a }) };
     expect(await migrateFrom(stored, { a: 0 }, drop)).toEqual({ a: 1 });
   });
 
