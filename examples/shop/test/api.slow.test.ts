@@ -70,7 +70,7 @@ test.each([
   expect((await putPhoto(shop.url, "tea", bytes, "text/html")).status).toBe(200);
   expect((await readPage(shop.url)).products.tea?.photo).toMatchObject({ type });
   const response = await fetch(`${shop.url}/api/photos/tea`);
-  expect(response.headers.get("etag")).toBe(`"${hash(bytes)}"`);
+  expect(response.headers.get("etag")).toContain(hash(bytes));
   expect(response.headers.get("content-type")).toBe(type);
   expect(response.headers.get("x-content-type-options")).toBe("nosniff");
   expect(Buffer.from(await response.arrayBuffer())).toEqual(bytes);

@@ -2,6 +2,7 @@ import type { ServerResponse } from "node:http";
 import { finished } from "node:stream";
 import { checkArgument, getErrorMessage, objectOrEmpty, rule } from "@octopii/common";
 import { printToStderr } from "@octopii/system";
+import { chooseCacheControl } from "./cache-control.ts";
 import { toErrorResponse } from "./to-error-response.ts";
 
 const aServerResponse = rule(
@@ -15,6 +16,9 @@ const ignore = (): void => undefined;
  * {@link toErrorResponse}, through node:http or Express. It reads the body only as fast as the
  * client receives it, and cancels it if the client disconnects. If the body fails, it prints the
  * error to stderr and closes the connection, so that the client sees an incomplete response.
+ *
+ * A `Cache-Control` that is already set on `target` replaces the default of {@link toFileResponse},
+ * and gains `no-transform`. One with `no-store` stays for every response.
  *
  * @param response - If this is a promise that rejects, the client gets {@link toErrorResponse} of
  *   its error. To use the error handler of Express instead, await it first.
@@ -50,6 +54,11 @@ async function send(target: ServerResponse, { status, headers, body }: Response)
   try {
     for (const [name, value] of headers) {
       if (name === "set-cookie") target.appendHeader(name, value);
+      else if (name === "cache-control")
+        target.setHeader(
+          name,
+          chooseCacheControl(value, status, `${target.getHeader(name) ?? ""}`),
+        );
       else target.setHeader(name, value);
     }
     target.statusCode = status;

@@ -33,6 +33,21 @@ it("sends the status, the headers and every cookie", async () => {
   expect(response.headers.getSetCookie()).toEqual(["a=1", "b=2", "c=3"]);
 });
 
+it.for([
+  ["max-age=60", "private, no-cache, no-transform", 200, "max-age=60, no-transform"],
+  ["max-age=60", "private, no-cache, no-transform", 404, "private, no-cache, no-transform"],
+  ["no-store", "private, no-cache, no-transform", 404, "no-store, no-transform"],
+  ["no-store, no-transform", "private, no-cache, no-transform", 200, "no-store, no-transform"],
+  ["no-store", "max-age=60", 200, "no-store"],
+  ["public", "no-store, no-transform", 200, "no-store, no-transform"],
+] as const)("combines the policies %j and %j of a %i", async ([earlier, own, status, sent]) => {
+  const response = new Response(null, { status, headers: { "cache-control": own } });
+  const url = await listen(
+    (_, target) => void sendResponse(target.setHeader("Cache-Control", earlier), response),
+  );
+  expect((await fetch(url)).headers.get("cache-control")).toBe(sent);
+});
+
 it("sends the error response of a rejected promise", async () => {
   const error = Object.assign(new Error("Too large."), { code: "OCTOPII_TOO_LARGE" });
   const url = await listen((_, target) => void sendResponse(target, Promise.reject(error)));

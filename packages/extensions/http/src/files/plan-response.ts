@@ -1,5 +1,7 @@
+import { hash } from "node:crypto";
 import type { FileInfo } from "@octopii/core";
 import { parse as parseRanges } from "range-parser";
+import type { ContentHeaders } from "./describe-content.ts";
 
 /** Returns the value of a request's header, whose name is in lowercase. */
 export type ReadHeader = (name: string) => string | undefined;
@@ -15,8 +17,13 @@ export type ResponsePlan =
   | { readonly status: 200 | 304 | 412 | 416; readonly range?: undefined }
   | { readonly status: 206; readonly range: ByteRange };
 
-/** Returns the strong entity tag of a file. */
-export const formatEntityTag = (file: FileInfo): string => `"${file.checksum}"`;
+/**
+ * Returns the strong entity tag of a file. A 304 does not update the type in a browser's cache, so
+ * the tag also changes with the headers that describe the content (RFC 9110, section 8.8.1).
+ */
+export function formatEntityTag(file: FileInfo, content: ContentHeaders): string {
+  return `"${file.checksum}-${hash("sha256", JSON.stringify(content), "hex").slice(0, 16)}"`;
+}
 
 /**
  * Evaluates a request's conditions and range, in the order of RFC 9110, section 13.2.2.
@@ -24,10 +31,11 @@ export const formatEntityTag = (file: FileInfo): string => `"${file.checksum}"`;
  */
 export function planResponse(
   file: FileInfo,
+  content: ContentHeaders,
   readHeader: ReadHeader,
   mayUseRange: boolean,
 ): ResponsePlan {
-  const tag = formatEntityTag(file);
+  const tag = formatEntityTag(file, content);
   const modifiedAt = Math.floor(file.createdAt / 1_000) * 1_000;
 
   const ifMatch = readHeader("if-match");

@@ -4,6 +4,7 @@ import { hash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type IncomingMessage, type RequestListener, request as sendRequest } from "node:http";
 import { json } from "node:stream/consumers";
+import { gzipSync } from "node:zlib";
 import multipart from "@fastify/multipart";
 import { getRequestListener } from "@hono/node-server";
 import type { Files } from "@octopii/core";
@@ -11,12 +12,18 @@ import express, { type ErrorRequestHandler } from "express";
 import Fastify from "fastify";
 import { Hono } from "hono";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { sendResponse, toErrorResponse, toFileResponse } from "../../src/index.ts";
+import {
+  type FileResponseOptions,
+  sendResponse,
+  toErrorResponse,
+  toFileResponse,
+} from "../../src/index.ts";
 import { album, listen, startNode, waitLimit, watchFiles } from "./support.ts";
 
 interface Backend {
   readonly files: Files;
   readonly client: Pick<ReturnType<typeof album.client>, "setPhoto" | "getPhoto">;
+  readonly options?: FileResponseOptions | undefined;
 }
 
 const maxBytes = 4_000_000;
@@ -26,13 +33,13 @@ const toLimits = (checksum: unknown) => ({
   ...(typeof checksum === "string" && { checksum }),
 });
 
-function createNodeListener({ files, client }: Backend): RequestListener {
+function createNodeListener({ files, client, options = { type } }: Backend): RequestListener {
   async function route(request: IncomingMessage): Promise<Response> {
     const id = String(request.url).slice(1);
     if (request.method !== "PUT") {
       const photo = await client.getPhoto(id);
       if (!photo) return new Response(null, { status: 404 });
-      return toFileResponse(files, photo, request, { type });
+      return toFileResponse(files, photo, request, options);
     }
     const photo = await files.upload(request, toLimits(request.headers.checksum));
     await client.setPhoto({ id, photo });
@@ -41,7 +48,7 @@ function createNodeListener({ files, client }: Backend): RequestListener {
   return (request, response) => void sendResponse(response, route(request));
 }
 
-function createExpress({ files, client }: Backend): RequestListener {
+function createExpress({ files, client, options = { type } }: Backend): RequestListener {
   const onError: ErrorRequestHandler = (error, _request, response, _next) =>
     sendResponse(response, toErrorResponse(error));
   return express()
@@ -53,12 +60,12 @@ function createExpress({ files, client }: Backend): RequestListener {
     .get("/:id", async (request, response) => {
       const photo = await client.getPhoto(request.params.id);
       if (!photo) return void response.sendStatus(404);
-      await sendResponse(response, toFileResponse(files, photo, request, { type }));
+      await sendResponse(response, toFileResponse(files, photo, request, options));
     })
     .use(onError);
 }
 
-function createHono({ files, client }: Backend) {
+function createHono({ files, client, options = { type } }: Backend) {
   return new Hono()
     .onError((error) => toErrorResponse(error))
     .put("/:id", async (c) => {
@@ -68,11 +75,11 @@ function createHono({ files, client }: Backend) {
     })
     .get("/:id", async (c) => {
       const photo = await client.getPhoto(c.req.param("id"));
-      return photo ? toFileResponse(files, photo, c.req.raw, { type }) : c.notFound();
+      return photo ? toFileResponse(files, photo, c.req.raw, options) : c.notFound();
     });
 }
 
-function createFastify({ files, client }: Backend) {
+function createFastify({ files, client, options = { type } }: Backend) {
   type ById = { Params: { id: string } };
   const app = Fastify().setErrorHandler((error) => toErrorResponse(error));
   app.removeAllContentTypeParsers();
@@ -92,7 +99,7 @@ function createFastify({ files, client }: Backend) {
   });
   app.get<ById>("/:id", async (request, reply) => {
     const photo = await client.getPhoto(request.params.id);
-    return photo ? toFileResponse(files, photo, request, { type }) : reply.code(404).send();
+    return photo ? toFileResponse(files, photo, request, options) : reply.code(404).send();
   });
   return app;
 }
@@ -121,10 +128,10 @@ function muteStderr(): void {
 }
 
 /** Serves the routes on the node, and records how each upload ends. */
-async function serve(framework: keyof typeof frameworks) {
+async function serve(framework: keyof typeof frameworks, options?: FileResponseOptions) {
   const watched = watchFiles(node.files);
   const upload = vi.fn(node.files.upload);
-  const backend = { files: { ...watched, upload }, client: album.client(node) };
+  const backend = { files: { ...watched, upload }, client: album.client(node), options };
   const url = `${await listen(await frameworks[framework](backend))}/${crypto.randomUUID()}`;
   const countFiles = () => node.status().files?.count ?? 0;
   const countBefore = countFiles();
@@ -172,7 +179,7 @@ describe.for(Object.keys(frameworks) as (keyof typeof frameworks)[])("in %s", (f
       expect(await put(url, bytes, { ...frame(size), checksum })).toMatchObject({ status: 200 });
       const response = await fetch(url);
       expect(response.headers.get("content-type")).toBe(type);
-      expect(response.headers.get("etag")).toBe(`"${checksum}"`);
+      expect(response.headers.get("etag")).toContain(checksum);
       expect(bytes.equals(await response.bytes())).toBe(true);
       expect((await fetch(url, { method: "HEAD" })).headers.get("content-length")).toBe(`${size}`);
       expect((await fetch(url, { headers: { "if-none-match": "*" } })).status).toBe(304);
@@ -203,6 +210,44 @@ describe.for(Object.keys(frameworks) as (keyof typeof frameworks)[])("in %s", (f
     });
   });
 
+  it.for([
+    ["the tail of a file", Buffer.from("tail"), { "content-range": "bytes 6-9/10" }],
+    ["a gzipped file", gzipSync("content"), { "content-encoding": "gzip" }],
+    ["a gzipped transfer", gzipSync("content"), { "transfer-encoding": "gzip, chunked" }],
+  ] as const)("responds to %s with 400", async ([, body, headers]) => {
+    const { url, expectNothingPublished } = await serve(framework);
+    const result = await put(url, body, headers);
+    expect(result).toMatchObject({ status: 400, code: "OCTOPII_INVALID_INPUT" });
+    await expectNothingPublished();
+  });
+
+  it("sends a page as a private attachment in UTF-8, and again after its type changes", async () => {
+    const options = { type: "text/html" };
+    const { url } = await serve(framework, options);
+    await put(url, Buffer.from("Grüße"), {});
+    const { headers } = await fetch(url, { method: "HEAD" });
+    expect(Object.fromEntries(headers)).toMatchObject({
+      "cache-control": "private, no-cache, no-transform",
+      "content-disposition": "attachment",
+      "content-security-policy": "sandbox",
+      "content-type": "text/html;charset=utf-8",
+    });
+    const revalidate = () => fetch(url, { headers: { "if-none-match": `${headers.get("etag")}` } });
+    expect((await revalidate()).status).toBe(304);
+    options.type = "text/plain";
+    expect(await (await revalidate()).text()).toBe("Grüße");
+  });
+
+  it("responds with 400 if a record has the name of a file in place of a reference", async () => {
+    const { url } = await serve(framework);
+    await node.files.put("exports/salaries.csv", Buffer.from("Ada,100"));
+    const id = new URL(url).pathname.slice(1);
+    await album.client(node).setPhoto({ id, photo: "exports/salaries.csv" });
+    const response = await fetch(url);
+    expect(response.status).toBe(400);
+    expect(await response.text()).not.toMatch(/Ada|salaries/);
+  });
+
   it("closes the file of a download whose client leaves", async () => {
     const { url, watched } = await serve(framework);
     const photo = await node.files.upload(Buffer.alloc(32 << 20));
@@ -214,6 +259,51 @@ describe.for(Object.keys(frameworks) as (keyof typeof frameworks)[])("in %s", (f
     response.destroy();
     await expect.poll(watched.countOpen, waitLimit).toBe(0);
     expect(log).not.toHaveBeenCalled();
+  });
+});
+
+describe("the application's Cache-Control", () => {
+  const policy = "private, no-store";
+  async function respond(request: IncomingMessage | Request, ownPolicy?: string) {
+    const ref = await node.files.upload(Buffer.from("Salary: 1,000"));
+    const response = await toFileResponse(node.files, ref, request);
+    if (ownPolicy) response.headers.set("cache-control", ownPolicy);
+    return response;
+  }
+  async function readPolicy(listener: RequestListener) {
+    const response = await fetch(await listen(listener));
+    expect(await response.text()).toBe("Salary: 1,000");
+    return response.headers.get("cache-control");
+  }
+
+  it("is kept in node:http and Express, where it gains no-transform", async () => {
+    const plain: RequestListener = (request, response) =>
+      void sendResponse(response.setHeader("Cache-Control", policy), respond(request));
+    const app = express()
+      .use((_request, response, next) => {
+        response.set("Cache-Control", policy);
+        next();
+      })
+      .get("/", (request, response) => sendResponse(response, respond(request)));
+    for (const listener of [plain, app])
+      expect(await readPolicy(listener)).toBe(`${policy}, no-transform`);
+  });
+
+  it("yields to one that the route sets on the response", async () => {
+    const listener: RequestListener = (request, response) =>
+      void sendResponse(response.setHeader("Cache-Control", "public"), respond(request, policy));
+    expect(await readPolicy(listener)).toBe(policy);
+  });
+
+  it("is sent by Hono and Fastify if the route sets it on the response", async () => {
+    const hono = new Hono().get("/", (c) => respond(c.req.raw, policy));
+    const listener = getRequestListener(hono.fetch, { overrideGlobalObjects: false });
+    const fastify = Fastify().get("/", (request) => respond(request.raw, policy));
+    await fastify.ready();
+    expect(await readPolicy((request, response) => void listener(request, response))).toBe(policy);
+    expect(await readPolicy((request, response) => fastify.routing(request, response))).toBe(
+      policy,
+    );
   });
 });
 

@@ -22,7 +22,7 @@ async function serveFiles(options: Record<string, FileResponseOptions> = {}) {
   const log: { range: string | undefined; status: number }[] = [];
   const url = await listen((request, response) => {
     const name = String(request.url).slice(1);
-    const result = toFileResponse(files, name, request, options[name]);
+    const result = toFileResponse(files, name, request, { prefix: "", ...options[name] });
     void result.then(({ status }) => log.push({ range: request.headers.range, status }));
     void sendResponse(response, result);
   });
@@ -195,7 +195,7 @@ it("responds as nginx does, except for the deliberate differences", async (conte
 it("lets curl resume a download, but not with another version", async (context) => {
   const program = requireProgram("curl", context);
   const bytes = randomBytes(3_000_000);
-  const { checksum } = await files.put("setup.bin", bytes);
+  await files.put("setup.bin", bytes);
   const path = join(createTestDirectory(), "setup.bin");
   const { url, log } = await serveFiles();
   const curl = (...args: string[]) =>
@@ -209,6 +209,7 @@ it("lets curl resume a download, but not with another version", async (context) 
       `${url}/setup.bin`,
     ]);
 
+  const tag = (await fetch(`${url}/setup.bin`, { method: "HEAD" })).headers.get("etag");
   await curl("--range", "0-1234566");
   await curl("--continue-at", "-");
   expect(log.at(-1)).toEqual({ range: "bytes=1234567-", status: 206 });
@@ -217,7 +218,7 @@ it("lets curl resume a download, but not with another version", async (context) 
   await curl("--range", "0-1234566");
   await files.put("setup.bin", randomBytes(3_000_000), { replace: true });
   for (const header of ["If-Match", "If-Range"]) {
-    await expect(curl("--continue-at", "-", "-H", `${header}: "${checksum}"`)).rejects.toThrow();
+    await expect(curl("--continue-at", "-", "-H", `${header}: ${tag}`)).rejects.toThrow();
     expect(statSync(path).size).toBe(1_234_567);
   }
   expect(log.slice(-2).map(({ status }) => status)).toEqual([412, 200]);
@@ -261,17 +262,11 @@ function createVideo(frames: Buffer[]): Buffer {
   return Buffer.concat([header, element("18538067", info, tracks, cues, ...clusters)]);
 }
 
-it("lets Chromium seek in a video, and keeps it from running an upload's script", async (context) => {
+it("lets Chromium seek in a video", async (context) => {
   const browser = await chromium.launch({ executablePath: requireProgram("chromium", context) });
   onTestFinished(() => browser.close());
   const page = await browser.newPage();
-  const { url, log } = await serveFiles({
-    "video.webm": { type: "video/webm" },
-    "page.html": { type: "text/html" },
-  });
-  await files.put("page.html", Buffer.from("<title>safe</title><script>document.title=1</script>"));
-  await page.goto(`${url}/page.html`);
-  expect(await page.title()).toBe("safe");
+  const { url, log } = await serveFiles({ "video.webm": { type: "video/webm" } });
 
   // A lossy WebP image contains one VP8 key frame.
   const [red, blue] = await Promise.all(

@@ -8,7 +8,12 @@ const { files } = await startNode();
 const put = (name: string, text: string) => files.put(name, Buffer.from(text), { replace: true });
 const get = (headers: Record<string, string> = {}, init: RequestInit = {}) =>
   new Request("http://localhost/", { headers, ...init });
+const serve: typeof toFileResponse = (source, name, request, options) =>
+  toFileResponse(source, name, request, { prefix: "", ...options });
+const readTag = async (name: string, options?: FileResponseOptions) =>
+  (await serve(files, name, get({}, { method: "HEAD" }), options)).headers.get("etag") as string;
 const small = await put("small", "0123456789");
+const smallTag = await readTag("small");
 const largeBytes = randomBytes(8 << 20);
 await files.put("large", largeBytes);
 
@@ -22,11 +27,10 @@ describe("a file that changes", () => {
   ])("describes the opened version for $range of '$next'", async ({ range, next, ...expected }) => {
     await put("raced", "old content");
     const watched = watchFiles(files, () => put("raced", next));
-    const response = await toFileResponse(watched, "raced", get(range ? { range } : {}));
+    const response = await serve(watched, "raced", get(range ? { range } : {}));
     expect({ status: response.status, text: await response.text() }).toEqual(expected);
     expect(response.headers.get("content-length")).toBe(`${expected.text.length}`);
-    if (response.ok)
-      expect(response.headers.get("etag")).toBe(`"${(await files.stat("raced"))?.checksum}"`);
+    if (response.ok) expect(response.headers.get("etag")).toBe(await readTag("raced"));
     if (range) expect(response.headers.get("content-range")).toMatch(`/${next.length}`);
     expect(watched.countOpen()).toBe(0);
   });
@@ -35,10 +39,10 @@ describe("a file that changes", () => {
     ["if-match", 412, ""],
     ["if-range", 200, "new content"],
   ] as const)("evaluates %s for the opened version", async ([header, status, text]) => {
-    const { checksum } = await put("raced", "old content");
+    await put("raced", "old content");
     const watched = watchFiles(files, () => put("raced", "new content"));
-    const request = get({ range: "bytes=2-", [header]: `"${checksum}"` });
-    const response = await toFileResponse(watched, "raced", request);
+    const request = get({ range: "bytes=2-", [header]: await readTag("raced") });
+    const response = await serve(watched, "raced", request);
     expect([response.status, await response.text()]).toEqual([status, text]);
     expect(watched.countOpen()).toBe(0);
   });
@@ -50,7 +54,7 @@ describe("a file that changes", () => {
       text += "!";
       return put("raced", text);
     });
-    const response = await toFileResponse(watched, "raced", get({ range: "bytes=-2" }));
+    const response = await serve(watched, "raced", get({ range: "bytes=-2" }));
     expect([response.status, await response.text()]).toEqual([200, text]);
     expect(watched.countOpen()).toBe(0);
   });
@@ -59,7 +63,7 @@ describe("a file that changes", () => {
     await put("secret", "old");
     const watched = watchFiles(files, () => files.delete("secret"));
     for (const name of ["secret", "missing"]) {
-      const response = await toFileResponse(watched, name, get());
+      const response = await serve(watched, name, get());
       expect(response.status).toBe(404);
       expect(await response.json()).toEqual({ code: "OCTOPII_CORE_FILE_NOT_FOUND" });
     }
@@ -67,7 +71,7 @@ describe("a file that changes", () => {
 
   it("finishes a started body with the old version", async () => {
     await files.put("started", largeBytes);
-    const { body } = await toFileResponse(files, "started", get());
+    const { body } = await serve(files, "started", get());
     const chunks: Uint8Array[] = [];
     for await (const chunk of body ?? []) if (chunks.push(chunk) === 1) await put("started", "new");
     expect(Buffer.concat(chunks).equals(largeBytes)).toBe(true);
@@ -76,7 +80,7 @@ describe("a file that changes", () => {
   it("fails a late read instead of sending another version", async () => {
     await put("late", "old");
     const watched = watchFiles(files);
-    const response = await toFileResponse(watched, "late", get());
+    const response = await serve(watched, "late", get());
     await expect.poll(watched.countOpen, waitLimit).toBe(0);
     await put("late", "new");
     await expect(response.text()).rejects.toMatchObject({ code: "OCTOPII_HTTP_FILE_REPLACED" });
@@ -87,20 +91,20 @@ describe("a file that changes", () => {
 describe("the file's stream", () => {
   it.for([
     [200, get({}, { method: "HEAD" })],
-    [304, get({ "if-none-match": `"${small.checksum}"` })],
+    [304, get({ "if-none-match": smallTag })],
     [405, get({}, { method: "POST" })],
     [412, get({ "if-match": '"other"' })],
     [416, get({ range: "bytes=10-" })],
   ] as const)("is not opened for a %i without a body", async ([status, request]) => {
     const watched = watchFiles(files);
-    const response = await toFileResponse(watched, "small", request);
+    const response = await serve(watched, "small", request);
     expect([response.status, response.body, watched.streams]).toEqual([status, null, []]);
     expect(response.headers.get("x-content-type-options")).toBe("nosniff");
   });
 
   it("is closed while the body is unread, and opened again by a late read", async () => {
     const watched = watchFiles(files);
-    const response = await toFileResponse(watched, "small", get({ range: "bytes=2-4" }));
+    const response = await serve(watched, "small", get({ range: "bytes=2-4" }));
     await expect.poll(watched.countOpen, waitLimit).toBe(0);
     expect(await response.text()).toBe("234");
     expect([watched.streams.length, watched.countOpen()]).toEqual([2, 0]);
@@ -110,7 +114,7 @@ describe("the file's stream", () => {
     for (const moment of ["unread", "opening again", "reading", "paused"]) {
       const watched = watchFiles(files);
       const client = new AbortController();
-      const { body } = await toFileResponse(watched, "large", get({}, { signal: client.signal }));
+      const { body } = await serve(watched, "large", get({}, { signal: client.signal }));
       const reader = (body as ReadableStream).getReader();
       if (moment === "opening again") await expect.poll(watched.countOpen, waitLimit).toBe(0);
       const read = moment === "unread" ? undefined : reader.read().catch(() => undefined);
@@ -127,18 +131,14 @@ describe("the file's stream", () => {
 
   it("is closed if the request was aborted before the call", async () => {
     const watched = watchFiles(files);
-    const response = await toFileResponse(
-      watched,
-      "large",
-      get({}, { signal: AbortSignal.abort() }),
-    );
+    const response = await serve(watched, "large", get({}, { signal: AbortSignal.abort() }));
     await expect(response.bytes()).rejects.toMatchObject({ name: "AbortError" });
     expect(watched.countOpen()).toBe(0);
   });
 
   it("holds one chunk while the reader pauses, and reports an error of that time", async () => {
     const watched = watchFiles(files);
-    const reader = (await toFileResponse(watched, "large", get())).body?.getReader();
+    const reader = (await serve(watched, "large", get())).body?.getReader();
     const first = (await reader?.read())?.value as Uint8Array;
     const [stream] = watched.streams;
     await expect.poll(() => stream?.readableLength, waitLimit).toBeGreaterThan(0);
@@ -154,28 +154,23 @@ describe("the file's stream", () => {
 
   it("rejects before any header is sent if the file cannot be opened", async () => {
     const watched = watchFiles(files, () => Promise.reject(new Error("lost")));
-    await expect(toFileResponse(watched, "small", get())).rejects.toThrow("lost");
+    await expect(serve(watched, "small", get())).rejects.toThrow("lost");
   });
 });
 
 describe("the headers", () => {
   const readHeaders = async (options: FileResponseOptions, headers = {}) => {
-    const response = await toFileResponse(
-      files,
-      "small",
-      get(headers, { method: "HEAD" }),
-      options,
-    );
+    const response = await serve(files, "small", get(headers, { method: "HEAD" }), options);
     return Object.fromEntries(response.headers);
   };
 
-  it("describe a file without a type as bytes, with its checksum as the ETag", async () => {
+  it("describe a file without a type as bytes, with its checksum in the ETag", async () => {
     expect(await readHeaders({})).toEqual({
       "accept-ranges": "bytes",
-      "cache-control": "no-cache, no-transform",
+      "cache-control": "private, no-cache, no-transform",
       "content-length": "10",
       "content-type": "application/octet-stream",
-      etag: `"${small.checksum}"`,
+      etag: expect.stringMatching(`^"${small.checksum}-[0-9a-f]{16}"$`),
       "last-modified": new Date(small.createdAt).toUTCString(),
       "x-content-type-options": "nosniff",
     });
@@ -186,9 +181,11 @@ describe("the headers", () => {
     ["video/webm", "video/webm", undefined],
     ["application/pdf", "application/pdf", undefined],
     ["text/plain; charset=utf-8", "text/plain;charset=utf-8", undefined],
-    [" TEXT/Html ", "text/html", "sandbox"],
+    ["text/plain", "text/plain;charset=utf-8", undefined],
+    ["text/plain; Charset=latin1", "text/plain;charset=latin1", undefined],
+    [" TEXT/Html ", "text/html;charset=utf-8", "sandbox"],
     ["image/svg+xml", "image/svg+xml", "sandbox"],
-    ["text/xml", "text/xml", "sandbox"],
+    ["text/xml", "text/xml;charset=utf-8", "sandbox"],
     ["multipart/x-mixed-replace", "multipart/x-mixed-replace", "sandbox"],
     ["image/png;a=b,text/html", 'image/png;a="b,text/html"', undefined],
     ["image/png, text/html", "application/octet-stream", undefined],
@@ -200,6 +197,18 @@ describe("the headers", () => {
     expect([headers["content-type"], headers["content-security-policy"]]).toEqual([sent, policy]);
     const cached = await readHeaders({ type }, { "if-none-match": "*" });
     expect(cached["content-security-policy"]).toBe(policy);
+    for (const one of [headers, cached])
+      expect(one["content-disposition"]).toBe(policy && "attachment");
+  });
+
+  it("have another ETag for each type and file name", async () => {
+    const variants = [{}, { type: "text/css" }, { type: "text/plain" }, { fileName: "a.css" }];
+    const tags = await Promise.all(variants.map((options) => readTag("small", options)));
+    expect(new Set(tags).size).toBe(variants.length);
+    const cached = get({ "if-none-match": smallTag });
+    expect(await (await serve(files, "small", cached, { type: "text/css" })).text()).toHaveLength(
+      10,
+    );
   });
 
   it.for([
@@ -211,6 +220,22 @@ describe("the headers", () => {
   ] as const)("encode the file name %j", async ([fileName, expected]) => {
     expect((await readHeaders({ fileName }))["content-disposition"]).toBe(expected);
   });
+});
+
+it("serves only uploads, or only the names with the route's prefix", async () => {
+  const ref = await files.upload(Buffer.from("upload"));
+  await put("public/a", "public");
+  await put("exports/a", "private");
+  const read = async (name: string, prefix?: string) =>
+    (await toFileResponse(files, name, get(), { prefix })).text();
+  const texts = [await read(ref), await read("public/a", "public/"), await read(ref, "")];
+  expect(texts).toEqual(["upload", "public", "upload"]);
+  const refused = [["exports/a"], [`${ref}/`], ["exports/a", "public/"], [ref, "public/"]] as const;
+  for (const [name, prefix] of refused)
+    await expect(read(name, prefix)).rejects.toMatchObject({
+      code: "OCTOPII_INVALID_ARGUMENT",
+      message: expect.not.stringContaining(name),
+    });
 });
 
 it("names the argument that is wrong", async () => {
