@@ -156,13 +156,26 @@ export const putFileMethod: StreamMethod<PutRequest | Uint8Array, PutReply> = de
 export const missingFilesMethod: Method<void, (FileInfo & { readonly isLost: boolean })[]> =
   defineNullaryMethod("octopii.file-missing");
 
+/** A node below this cluster version would ignore `ignoreGrace` in the request of a purge. */
+export const ignoreGraceVersion = 4;
+
+/** Encodes `ignoreGrace`. False is an empty request, as it is below {@link ignoreGraceVersion}. */
+const ignoreGraceCodec: Codec<boolean> = {
+  encode: (ignoreGrace) => (ignoreGrace ? Uint8Array.of(1) : new Uint8Array()),
+  decode: (bytes) => bytes[0] === 1,
+};
+
 /** See `Client.purgeUploads`. */
-export const purgeUploadsMethod: Method<void, PurgedUploads> =
-  defineNullaryMethod("octopii.file-purge");
+export const purgeUploadsMethod: Method<boolean, PurgedUploads> = defineMethod(
+  "octopii.file-purge",
+  { request: ignoreGraceCodec, response: cborCodec() },
+);
 
 /** Carries {@link purgeUploadsMethod} to the leader. */
-export const collectUploadsMethod: Method<void, PurgedUploads> =
-  defineNullaryMethod("octopii.file-collect");
+export const collectUploadsMethod: Method<boolean, PurgedUploads> = defineMethod(
+  "octopii.file-collect",
+  { request: ignoreGraceCodec, response: cborCodec() },
+);
 
 /** A file, and the member that is most likely to have it. */
 export type WantedFile = FileContent & { readonly node?: NodeId };

@@ -10,9 +10,10 @@ interface PurgeParts extends NodeParts {
   readonly uploads: UploadCollector | undefined;
 }
 
-/** Makes the leader delete the unused uploads that are past their grace. Makes one attempt. */
+/** Makes the leader run {@link UploadCollector.purge}. Makes one attempt. */
 export async function purgeUploads(
   { group, forwarder, uploads }: PurgeParts,
+  ignoreGrace: boolean,
   limits: AttemptLimits,
 ): Promise<PurgedUploads> {
   await group.raft.readIndex(limits);
@@ -21,8 +22,8 @@ export async function purgeUploads(
     return { deletedCount: 0, youngCount: 0 };
   const call = {
     method: collectUploadsMethod,
-    request: undefined,
-    runHere: (left: AttemptLimits) => uploads.purge(left),
+    request: ignoreGrace,
+    runHere: (left: AttemptLimits) => uploads.purge(ignoreGrace, left),
     context: undefined,
     onLeaderChange: "abandon",
   } as const;

@@ -26,8 +26,9 @@ export interface PutProgress {
 /**
  * The content of a new file. Bytes must not change until the call settles. An async iterable, such
  * as a Node.js or web stream, yields bytes. The call closes it, and throws its error unchanged. A
- * `Request` stands for its body, or for an empty file if it has none. A request with a form is
- * refused, also one of node:http. So is a string, because it may be a path.
+ * `Request` stands for its body, or for an empty file if it has none. A request with a form, a
+ * partial `Content-Range` or a `Content-Encoding` is refused, also one of node:http. So is a
+ * string, because it may be a path.
  */
 export type FileSource = Uint8Array | AsyncIterable<Uint8Array> | Blob | Request;
 
@@ -106,9 +107,9 @@ export interface ListFilesOptions extends FileReadOptions {
 export interface Files {
   /**
    * Stores a file for a typed state machine, as {@link put} does, and resolves with its reference.
-   * Store that string anywhere in the state, and use it as the file's name. The cluster deletes the
-   * file once the state does not contain the string, and `files.graceMs` of the definition has
-   * passed since the upload.
+   * Store that string anywhere in the state, also inside a text or bytes, and use it as the file's
+   * name. The cluster deletes the file once the state does not contain the string, and
+   * `files.graceMs` of the definition has passed since the upload.
    *
    * Equal content gives an equal reference in one cluster and its restored backups. A reference
    * cannot be computed from a checksum. Uploading again is always safe, and repairs a lost file.
@@ -154,7 +155,7 @@ export interface Files {
 /** The uploads that a purge has found without a reference in the state. */
 export interface PurgedUploads {
   readonly deletedCount: number;
-  /** How many remain, because they are younger than `files.graceMs`. */
+  /** How many remain, because they are younger than `files.graceMs` or than the purge. */
   readonly youngCount: number;
 }
 

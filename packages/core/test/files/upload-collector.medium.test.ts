@@ -4,7 +4,7 @@ import type { ReplicatedState } from "../../src/machines/typed/replicated-state.
 import { getExecutorHooks } from "../../src/types/executor-hooks.ts";
 import { hourMs, notFound, startAlbum } from "./album.ts";
 
-async function setUp(graceMs?: number) {
+async function setUp(graceMs = hourMs) {
   const cluster = await startAlbum(graceMs);
   const spyOnScans = (id: number) =>
     vi.spyOn(
@@ -45,7 +45,7 @@ it("spares an upload that a command stores after the scan", async () => {
   const ref = await upload("a");
   await world.runUntil(() => scan.mock.calls.length > 0);
   await world.runFor(500);
-  await set(1, `/files/${ref}`);
+  await set(1, Buffer.from(`/files/${ref}`));
   await world.runFor(8_000);
   expect(await exists(ref)).toBe(true);
 });
@@ -57,7 +57,7 @@ it("spares an upload that a pending command stores", async () => {
   await set(0, "opens the session");
   await cluster.stepClocks(2 * hourMs);
   cluster.stallFollowers(500);
-  const storing = album.client(node(1)).set([1, ref]);
+  const storing = album.client(node(1)).set([1, Buffer.from(ref)]);
   await world.runFor(20);
   await run(Promise.all([storing, cluster.connect("admin").purgeUploads()]));
   expect(await exists(ref)).toBe(true);

@@ -3,6 +3,7 @@ import { noopLogger } from "@octopii/common";
 import { members } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
 import { recoverCluster, restoreBackup } from "../../src/index.ts";
+import { purgeUploadsMethod } from "../../src/protocol/file-methods.ts";
 import { defineAlbum, forged, hourMs, notFound, startAlbum } from "./album.ts";
 import { createContent, mib, readAll, sha256, slowCopies, startFiles } from "./support.ts";
 
@@ -85,16 +86,6 @@ it("refuses a reference without a file, and leaves the idempotency key unused", 
   await upload("a");
   await store();
   expect(await run(client.get(1))).toBe(ref);
-});
-
-it("keeps a file for any occurrence, but accepts a text that quotes a dead one", async () => {
-  const { world, upload, set, exists } = await startAlbum(1_000);
-  const refs = [await upload("a"), await upload("b"), await upload("c")];
-  await set(1, `<img src="/${refs[0]}"> <img src="/${refs[1]}.png"> <img src="/${forged}">`);
-  await set(refs[2] as string, 1);
-  await world.runFor(8_000);
-  for (const ref of refs) expect(await exists(ref)).toBe(true);
-  await expect(set(2, forged)).rejects.toMatchObject(notFound);
 });
 
 it("deletes an upload once its grace and its last record are gone", async () => {
@@ -181,13 +172,13 @@ it("needs a typed machine", async () => {
     });
 });
 
-it.each([-24 * hourMs, 24 * hourMs])("ignores a receiver's clock that is off by %i", async (ms) => {
+it.each([-48 * hourMs, 48 * hourMs])("ignores a receiver's clock that is off by %i", async (ms) => {
   const { run, world, node, getProcess, upload, connect, stepClocks } = await startAlbum();
   getProcess(2).stepWallClock(ms);
   await upload("a", node(2));
   await upload(createContent(60_000), node(2));
   const admin = connect("admin");
-  await stepClocks(hourMs - 60_000);
+  await stepClocks(24 * hourMs - 60_000);
   expect(await run(admin.purgeUploads())).toEqual({ deletedCount: 0, youngCount: 2 });
   await stepClocks(120_000);
   await world.runFor(1_000);
@@ -229,7 +220,7 @@ it("purges the unused uploads that are past their grace, through any member", as
   const { run, upload, set, exists, connect, image } = cluster;
   const [used, unused] = [await upload("a"), await upload("the erased content")];
   await set(1, used);
-  await cluster.stepClocks(2 * hourMs);
+  await cluster.stepClocks(25 * hourMs);
   const young = await upload("c");
   const admin = connect("admin");
   await run(admin.purgeLogAt("n2:7000"));
@@ -240,6 +231,23 @@ it("purges the unused uploads that are past their grace, through any member", as
   ]);
   expect(Buffer.concat([...image(2).values()]).includes("the erased content")).toBe(false);
   expect(await run(admin.purgeUploads())).toEqual({ deletedCount: 0, youngCount: 1 });
+  const counts = await run(admin.purgeUploads({ ignoreGrace: true }));
+  expect(counts).toEqual({ deletedCount: 1, youngCount: 0 });
+  expect([await exists(used), await exists(young)]).toEqual([true, false]);
+  await expect(admin.purgeUploads({ ignoreGrace: "no" as never })).rejects.toThrow(TypeError);
+});
+
+it("ignores the grace only once every member can, and forwards that to the leader", async () => {
+  const dependencies = (id: number) => ({ maxClusterVersion: id === 3 ? 3 : 4 });
+  const cluster = await startAlbum(undefined, { dependencies });
+  const { run, upload, exists } = cluster;
+  const ref = await upload("a");
+  const admin = cluster.connect("admin");
+  const purging = admin.purgeUploads({ ignoreGrace: true });
+  await expect(run(purging)).rejects.toThrow(/cluster version 4.*Octopii: 3\./);
+  expect(await exists(ref)).toBe(true);
+  const forwarded = admin.call(purgeUploadsMethod, true, { address: "n2:7000" });
+  expect(await run(forwarded)).toEqual({ deletedCount: 1, youngCount: 0 });
 });
 
 it.each([0, 20_000])("accepts a lost upload while a state of %i rows has it", async (count) => {

@@ -158,7 +158,7 @@ it("refuses a hand-written machine", async () => {
     );
 });
 
-it("purges a typed machine, and counts the uploads that are too young for that", async () => {
+it("purges a typed machine, and its young uploads only with --ignore-grace", async () => {
   const service = await Service.create(ledger, [1]);
   await service.start([1]);
   await service.getNode(1).files.upload(Buffer.from("a"));
@@ -166,5 +166,10 @@ it("purges a typed machine, and counts the uploads that are too young for that",
     code: 0,
     stdout:
       "Unused uploads: 0 deleted, 1 kept until their grace has passed.\nNode 1 dropped its log and older snapshots.\n",
+    stderr: expect.stringContaining("--ignore-grace"),
+  });
+  expect(await octopii("data", "purge", "--ignore-grace")).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining("1 deleted, 0 kept"),
   });
 });

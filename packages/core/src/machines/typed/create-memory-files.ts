@@ -34,7 +34,10 @@ export function createMemoryFiles(refs: StateFiles): Files {
     return true;
   };
   Array.from(refs.scan(accept));
-  refs.owner = { isUsable: (ref) => given.has(ref) || catalog.find(ref) !== undefined };
+  refs.owner = {
+    isUsable: (ref) => given.has(ref) || catalog.find(ref) !== undefined,
+    hasHadUploads: () => catalog.uploadCount > 0,
+  };
 
   async function put(name: string, source: PutSource, options: PutOptions): Promise<FileRecord> {
     const bytes = await readWhole(source, options.signal ?? new AbortController().signal);
