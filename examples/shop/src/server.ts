@@ -92,7 +92,7 @@ closeOnSignal(node, { server });
 
 /**
  * Returns the media type that a file's first bytes show. The type that the uploader claims is never
- * used, because a browser would run the scripts in a file that is served as HTML or SVG.
+ * used, so that a product's photo is always an image.
  */
 function findImageType(bytes: Buffer): string | undefined {
   const start = bytes.toString("latin1", 0, 12);
