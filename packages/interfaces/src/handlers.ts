@@ -20,6 +20,12 @@ export type Handlers<Context, Schemas> = {
     | {
         readonly input?: AsSchema<Schemas[Name]>;
         readonly access?: Access;
+        /**
+         * Lets a command store references to uploads that do not exist, because it stores other
+         * people's text or documents, such as a comment or a webhook. The references that have a
+         * file still keep it. Default: such a command fails with `FILE_NOT_FOUND`.
+         */
+        readonly allowMissingFiles?: boolean;
         readonly run: (context: Context, input: OutputOf<Schemas[Name]>) => unknown;
       };
 };

@@ -4,7 +4,7 @@ import { formatValue } from "./options.ts";
 import { isStandardSchema } from "./validate-input.ts";
 
 /**
- * Describes the mistake in a handler's `{ input, access, run }`, or returns null. The caller checks
+ * Describes the mistake in a handler's object form, or returns null. The caller checks
  * `run`. A misspelled or undefined `access` is a mistake, because it would leave a command open.
  * @param otherKeys - Further properties that the handler may have.
  */
@@ -14,16 +14,21 @@ export function findHandlerProblem(
   kind: "commands" | "queries",
   otherKeys: readonly string[] = [],
 ): string | null {
-  const { input, access } = objectOrEmpty(handler);
+  const { input, access, allowMissingFiles } = objectOrEmpty(handler);
   if (kind === "queries" && access !== undefined) return `${path} is a query, so it has no access`;
+  if (kind === "queries" && allowMissingFiles !== undefined)
+    return `${path} is a query, so it has no allowMissingFiles`;
   if (typeof handler === "function") return null;
-  if ((input !== undefined || !access) && !isStandardSchema(input))
+  const needsInput = !access && allowMissingFiles === undefined;
+  if ((input !== undefined || needsInput) && !isStandardSchema(input))
     return `${path} must be a function, or { input, run } with a Standard Schema as input`;
   for (const [key, value] of Object.entries(handler as object)) {
     if (key === "access" && !["read-write", "admin", "internal"].includes(value))
       return `${path}.access must be read-write, admin or internal, got ${formatValue(value)}`;
-    if (!["input", "run", "access", ...otherKeys].includes(key))
-      return `${path}.${key} is not one of input, run, access`;
+    if (key === "allowMissingFiles" && typeof value !== "boolean")
+      return `${path}.allowMissingFiles must be a boolean, got ${formatValue(value)}`;
+    if (!["input", "run", "access", "allowMissingFiles", ...otherKeys].includes(key))
+      return `${path}.${key} is not one of input, run, access, allowMissingFiles`;
   }
   return kind === "commands" ? findDefaultProblem(path, input) : null;
 }

@@ -17,6 +17,7 @@ export interface DefinedHandler {
   /** Includes the schema, which is the application's code and needs the same guards. */
   readonly run: Handler;
   readonly access?: Access | undefined;
+  readonly allowMissingFiles?: boolean | undefined;
 }
 
 /** Async functions and generators have other constructors, such as `AsyncFunction`. */
@@ -25,7 +26,7 @@ export const aHandler: Rule = rule(
   (value) => value?.constructor?.name === "Function",
 );
 
-/** @throws {TypeError} unless each handler is a function or `{ input, access, run }`. */
+/** @throws {TypeError} unless each handler is a function or an object with `run`. */
 export function defineHandlers(
   kind: "commands" | "queries",
   handlers: object,
@@ -34,14 +35,14 @@ export function defineHandlers(
   const defined = Object.entries(handlers).map(([name, handler]) => {
     const problem = findHandlerProblem(`${kind}.${name}`, handler, kind);
     if (problem !== null) throw createArgumentError(caller, problem);
-    const { input, access, run }: DefinedHandler & { input?: StandardSchema } =
+    const { input, access, allowMissingFiles, run }: DefinedHandler & { input?: StandardSchema } =
       typeof handler === "function" ? { run: handler } : handler;
     checkArgument(caller, name, run, aHandler);
-    if (input === undefined) return [name, { run, access }];
+    if (input === undefined) return [name, { run, access, allowMissingFiles }];
     const subject = `${kind === "commands" ? "Command" : "Query"} ${name}`;
     const validateAndRun: Handler = (state, value) =>
       run(state, validateInput(subject, input, value, CoreError) as never);
-    return [name, { run: validateAndRun, access }];
+    return [name, { run: validateAndRun, access, allowMissingFiles }];
   });
   const inherited = kind === "commands" ? findInheritedDefault(handlers) : null;
   if (inherited !== null) throw createArgumentError(caller, inherited);
