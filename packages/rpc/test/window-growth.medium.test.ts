@@ -78,6 +78,21 @@ describe("on a fast link with a long round trip", () => {
     expect(await time(read(stream, 16 * mib))).toBeLessThan(360);
   });
 
+  it.each([
+    [7, 64 * kib],
+    [9, 256 * kib],
+  ])("a new read of 32 MiB takes %i round trips with %i-byte messages", async (count, size) => {
+    const { state, open, read, time } = await connect(50, 500 * mib);
+    state.messageBytes = size;
+    expect(await time(read(open(), 32 * mib))).toBeLessThan(count * 50);
+  });
+
+  it("a small call waits little while a new read widens its window", async () => {
+    const { open, read, timeCall } = await connect(50, 20 * mib);
+    void read(open(), Infinity);
+    for (let round = 0; round < 10; round++) expect(await timeCall()).toBeLessThan(100);
+  });
+
   it("an upload fills it", async () => {
     const { world, client, state } = await connect(50, 50 * mib);
     void client
@@ -142,6 +157,15 @@ describe("on a slow link", () => {
       expect(getGrownBytes()).toBe(0);
       await world.runFor(130);
     }
+  });
+
+  it("no window grows if a new read takes a whole window at once after a pause", async () => {
+    const { world, open, read, time, getGrownBytes } = await connect(50, 250_000);
+    const stream = open();
+    const first = stream.next();
+    await world.runFor(1_500);
+    await time(first.then(() => read(stream, windowBytes)));
+    expect(getGrownBytes()).toBe(0);
   });
 
   it("a small call passes the queued messages of many streams", async () => {

@@ -80,10 +80,15 @@ export class ReceiveWindow {
     if (bytes < minTimedChunkBytes || this.#stream.widenWindow === undefined) return;
     const now = this.#clock.now();
     const recent = this.#chunks.add(bytes, now, this.getHorizonStart(now));
-    const wanted = recent + (recent >> 3) + Math.min(recent, transportStepBytes);
     // It shrinks by at most half in each round trip, so that a short delay costs little.
-    const smoothed = Math.max(wanted, this.#bytes - (bytes >> 1));
-    this.#bytes = Math.min(smoothed, this.#maxBytes);
-    this.#stream.widenWindow(this.#bytes);
+    this.#bytes -= bytes >> 1;
+    this.expect(recent);
+  }
+
+  /** Widens the window, if that is needed to have `bytes` in flight. */
+  expect(bytes: number): void {
+    const wanted = bytes + (bytes >> 3) + Math.min(bytes, transportStepBytes);
+    this.#bytes = Math.min(Math.max(wanted, this.#bytes), this.#maxBytes);
+    this.#stream.widenWindow?.(this.#bytes);
   }
 }

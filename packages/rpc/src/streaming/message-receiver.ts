@@ -2,6 +2,7 @@ import { copyToOwnBuffer, minFreedBytes, RecentBytes, readU32 } from "@octopii/c
 import type { Codec } from "../codecs/codec.ts";
 import { createCreditFrame, type OutgoingFrame } from "../frames/frame-encoder.ts";
 import { frameCostBytes, lengthBytes, streamWindowBytes } from "../frames/frame-format.ts";
+import { FastStart } from "./fast-start.ts";
 import type { WindowPool } from "./window-pool.ts";
 
 /** Connects a {@link MessageReceiver} to its call. */
@@ -55,6 +56,7 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
   /** How far the window exceeds `streamWindowBytes`. */
   #grownBytes = 0;
   #recent: RecentBytes | null = null;
+  readonly #start: FastStart;
   readonly #link: ReceiverLink;
   readonly #codec: Codec<Message>;
   readonly #frames: UnreadFrame[] = [];
@@ -72,6 +74,7 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
   constructor(link: ReceiverLink, codec: Codec<Message>) {
     this.#link = link;
     this.#codec = codec;
+    this.#start = new FastStart(link.frames.windows.now());
   }
 
   /** Buffers the body of a valid frame. Returns false if the peer had no credit for it. */
@@ -187,18 +190,19 @@ export class MessageReceiver<Message> implements AsyncIterableIterator<Message> 
    */
   #resizeWindow(cost: number, arrivedAt: number): void {
     const { windows } = this.#link.frames;
+    const now = windows.now();
+    const since = windows.transport.getHorizonStart(now);
     this.#recent ??= new RecentBytes();
-    const recent = this.#recent.add(
-      cost,
-      arrivedAt,
-      windows.transport.getHorizonStart(windows.now()),
-    );
+    const estimate = this.#start.add(cost, arrivedAt, now, now - since);
+    const needed = Math.max(estimate, this.#recent.add(cost, arrivedAt, since));
     // Rounding down ignores the few bytes by which a sender overdraws its credit.
-    const wanted = recent - (recent % creditStepBytes) - streamWindowBytes;
+    const wanted = needed - (needed % creditStepBytes) - streamWindowBytes;
     // The window shrinks by withholding credit, but by at most half in each round trip.
     const before = this.#grownBytes;
     this.#grownBytes = windows.resize(before, Math.max(0, wanted, before - (cost >> 1)));
     this.#consumed += this.#grownBytes - before;
+    // The transport's own window would follow only a round trip later.
+    if (estimate > 0) windows.transport.expect(streamWindowBytes + this.#grownBytes);
   }
 
   #returnCredit(): void {
