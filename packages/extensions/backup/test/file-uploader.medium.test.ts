@@ -1,9 +1,10 @@
 import { createHash } from "node:crypto";
 import { sleep } from "@octopii/common";
+import { CoreError } from "@octopii/core";
 import type { BackedUpNode, FileContent } from "@octopii/core/internal";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
 import { createSimulation } from "@octopii/testing";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { StoredObjects } from "../src/backup-objects.ts";
 import { filePartBytes, findIncomplete, getFileName } from "../src/file-objects.ts";
 import { FileUploader } from "../src/file-uploader.ts";
@@ -24,13 +25,18 @@ function create(parts: number) {
     /** The parts that the newest read has delivered. */
     position: 0,
     isDeleted: false,
+    isLost: false,
     isWrong: (_read: number, _part: number): boolean => false,
   };
+  const logger = { error: vi.fn() };
   const node = {
-    dependencies: { scheduler },
+    dependencies: { scheduler, logger },
     status: () => ({ appliedIndex: 10 }),
-    files: { get: () => (disk.isDeleted ? undefined : file) },
+    files: { index: 6, get: () => (disk.isDeleted ? undefined : file) },
+    readEntries: async () => [{ index: 6 }],
+    decodeFileEntry: () => ({ type: "publish", ...file }),
     async *readFile() {
+      if (disk.isLost) throw new CoreError("OCTOPII_CORE_FILE_LOST", "No member has it.");
       const read = ++disk.reads;
       disk.openReads++;
       try {
@@ -51,24 +57,24 @@ function create(parts: number) {
       throw new DestinationError("403");
   };
   /** Starts the upload, as a new leader does. */
-  function lead() {
+  function lead(upload = (uploader: FileUploader) => uploader.store([file])) {
     const term = new AbortController();
     const objects = new StoredObjects(limitOperations(stored, scheduler, term.signal), 1);
     const uploader = new FileUploader(node, objects, () => undefined);
-    const done = uploader.store([file]);
+    const done = upload(uploader);
     done.catch(() => undefined);
     function stop(): void {
       term.abort();
       uploader.stopping.abort();
     }
-    return { done, stop, objects };
+    return { done, stop, objects, uploader };
   }
   const getName = (number: number) => getFileName(1, id, number);
   function expectWhole(): void {
     for (let number = 0; number < parts; number++)
       expect(getPart(number).equals(stored.objects.get(getName(number)) as Uint8Array)).toBe(true);
   }
-  return { world, file, disk, stored, bucket, lead, getName, expectWhole };
+  return { world, file, disk, stored, bucket, logger, lead, getName, expectWhole };
 }
 
 it("uploads 1 GiB in an eighth of a round trip for each part, in bounded memory", async () => {
@@ -112,6 +118,23 @@ it.for([1, 2])("leaves no part of a wrong read (number %i) to the next leader", 
   disk.isWrong = () => false;
   await world.runUntilSettled(lead().done);
   expectWhole();
+});
+
+it.for([
+  { parts: 1, missing: [] },
+  { parts: 3, missing: [] },
+  { parts: 1, missing: [0] },
+  { parts: 3, missing: [1] },
+])("records a file that no member has as lost only if it lacks a part: %o", async (test) => {
+  const { world, file, disk, stored, logger, lead, getName } = create(test.parts);
+  await world.runUntilSettled(lead().done);
+  for (const part of test.missing) stored.objects.delete(getName(part));
+  disk.isLost = true;
+  // The next leader continues at a head that had not reached the file's entry.
+  const { uploader } = lead((next) => next.scan(5, 6));
+  await world.runUntil(() => uploader.uploadedIndex === 6);
+  expect(stored.objects.has(getFileName(1, file.id, "lost"))).toBe(test.missing.length > 0);
+  expect(logger.error).toHaveBeenCalledTimes(test.missing.length);
 });
 
 it("retries a part without reading the file again", async () => {
