@@ -67,6 +67,17 @@ it("puts, gets, lists and deletes files, and replaces none by accident", async (
   expect(new Set((await operate("files", "list", "n/")).trimEnd().split("\n")).size).toBe(1_001);
 });
 
+it("says that a listing leaves out the uploads, and how to list them", async () => {
+  const { service } = await start();
+  expect(await octopii("files", "list")).toEqual({ code: 0, stdout: "", stderr: "" });
+  const ref = await service.getNode(1).files.upload(Buffer.from("photo"));
+  const stderr = 'There are also uploads. Run "octopii files list octopii-file-".\n';
+  for (const flags of [[], ["--json"]])
+    expect(await octopii("files", "list", ...flags)).toEqual({ code: 0, stdout: "", stderr });
+  const uploads = { code: 0, stdout: expect.stringContaining(` 5  ${ref}\n`), stderr: "" };
+  expect(await octopii("files", "list", "octopii-file-")).toEqual(uploads);
+});
+
 it("follows the umask, keeps a replaced file's mode, and takes the longest name", async ({
   skip,
 }) => {

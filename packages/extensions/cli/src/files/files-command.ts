@@ -1,6 +1,7 @@
 import { lstatSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { type FileInfo, isCoreError } from "@octopii/core";
+import { refPrefix } from "@octopii/core/internal";
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.ts";
 import { defaultTimeoutMs, runChange, runQuery } from "../client/requests.ts";
@@ -24,6 +25,7 @@ Examples:
   octopii files put builds/42.tgz app.tgz
   octopii files get builds/42.tgz - | tar xz
   octopii files list builds/
+  octopii files list ${refPrefix}    # the uploads
 
 Exit codes: 0 success; 1 failure, or a member lacks files; 2 invalid input.`;
 
@@ -128,7 +130,8 @@ async function get(
   if (json) printNote(path === "-" ? io.stderr : io.stdout, `${JSON.stringify(info)}\n`);
 }
 
-async function list({ client, timeoutMs, json, io }: ClusterCall, prefix = ""): Promise<void> {
+async function list(call: ClusterCall, prefix = ""): Promise<void> {
+  const { client, timeoutMs, json, io } = call;
   const toLine = (file: FileInfo): string =>
     json
       ? `${JSON.stringify(file)}\n`
@@ -142,6 +145,18 @@ async function list({ client, timeoutMs, json, io }: ClusterCall, prefix = ""): 
     if (!(await writeAndDrain(io.stdout, page.map(toLine).join("")))) return;
     after = page[pageSize - 1]?.name;
   }
+  if (prefix === "" && (await hasUploads(call)))
+    printNote(io.stderr, `There are also uploads. Run "octopii files list ${refPrefix}".\n`);
+}
+
+/** A node's `authorize` may let a caller list the named files, but not the uploads. */
+async function hasUploads({ client, timeoutMs }: ClusterCall): Promise<boolean> {
+  const readFirst = (limits: object): Promise<FileInfo[]> =>
+    client.files.list({ prefix: refPrefix, limit: 1, ...limits }).catch((error: unknown) => {
+      if (isCoreError(error, "OCTOPII_PERMISSION_DENIED")) return [];
+      throw error;
+    });
+  return (await runQuery(readFirst, { timeoutMs })).length > 0;
 }
 
 async function remove(call: ClusterCall, name: string): Promise<void> {
