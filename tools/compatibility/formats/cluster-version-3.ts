@@ -4,7 +4,10 @@ import { buffer, text } from "node:stream/consumers";
 import { pieceBytes } from "../../../packages/core/src/files/disk/blocks.ts";
 import { defineStateMachine, type Node } from "../../../packages/core/src/index.ts";
 import { decodeEnvelope, encodeFileEntry } from "../../../packages/core/src/protocol/envelope.ts";
-import { type FileEntry, maxLoggedBytes } from "../../../packages/core/src/protocol/file-entry.ts";
+import {
+  type FileEntry,
+  getMaxLoggedBytes,
+} from "../../../packages/core/src/protocol/file-entry.ts";
 import { maxRecentPuts } from "../../../packages/core/src/replication/recent-puts.ts";
 import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.ts";
 import { decodeText, encodeText, type Files, type Format } from "../fixture.ts";
@@ -40,7 +43,7 @@ const name = `octopii-file-${"cd".repeat(32)}`;
 export const rareFileEntries: Format = defineSamples({
   "stage an upload": createEntry({ type: "stage", tag, name, createdAt: 1, node: 1, ...content }),
   "publish an upload": createEntry({ type: "publish", id: `7-${tag}`, replace: true, ...content }),
-  limits: createConstants({ maxLoggedBytes, maxRecentPuts, pieceBytes }),
+  limits: createConstants({ maxLoggedBytes: getMaxLoggedBytes(3), maxRecentPuts, pieceBytes }),
 });
 
 const packed = ["a", "b", "c", "d"];

@@ -35,7 +35,7 @@ const maxWaitMs = 45_000;
 /** Enough small files for a pack. */
 const burstSize = 6;
 /** Files travel in the log, inside a call, or in several blocks, depending on their size. */
-const sizes = [100, 100, 3_000, 3_000, 40_000, 60_000, 60_000, 2 ** 20 + 100];
+const sizes = [100, 100, 3_000, 3_000, 60_000, 2 ** 17, 140_000, 270_000, 2 ** 20 + 100];
 
 /** A name ends with the size of its contents. */
 const getSize = (name: string): number => Number(name.split("/").at(-1));
@@ -232,7 +232,7 @@ class FilesTask implements SideTask {
     const key =
       draw < 4
         ? `kept${this.#calls}/${random.pick(isBurst ? [100, 3_000] : keptSizes)}`
-        : `shared/${random.pick([100, 60_000])}`;
+        : `shared/${random.pick([100, 60_000, 140_000])}`;
     if (draw >= 7) return { kind: draw === 9 ? "delete" : "get", key };
     const value = String(this.#calls).padStart(labelBytes, "0");
     const content = createHash("shake128", { outputLength: getSize(key) })

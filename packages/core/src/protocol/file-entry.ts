@@ -4,8 +4,12 @@ import type { FileInfo } from "../types/files.ts";
 
 export const maxNameBytes = 1_024;
 export const maxFileBytes: number = 64 * 1024 ** 3;
-/** A file up to this size may travel in its log entry, and its copy may share a pack. */
-export const maxLoggedBytes: number = 32 * 1024;
+/** No larger file is in a log entry or a pack, at any cluster version. */
+export const maxLoggedBytes: number = 128 * 1024;
+
+/** Returns the size up to which a file may travel in its log entry, and its copy share a pack. */
+export const getMaxLoggedBytes = (clusterVersion: number): number =>
+  clusterVersion < 4 ? 32 * 1024 : maxLoggedBytes;
 
 /** What identifies and verifies the bytes of one put. */
 export interface FileContent extends Pick<FileInfo, "size" | "checksum"> {
@@ -133,12 +137,13 @@ export function encodePutEntry({ bytes, ...fields }: PutEntry): Uint8Array[] {
 }
 
 /** Returns null if the entry is malformed. */
-export function decodePutEntry(data: Uint8Array): PutEntry | null {
+export function decodePutEntry(data: Uint8Array, clusterVersion: number): PutEntry | null {
   if (data.length < 4) return null;
   const end = 4 + readU32(data, 0);
   const fields = objectOrEmpty(parseJson(data.subarray(4, end)));
   const { type, size, replace, after } = fields;
-  if (type !== "put" || size !== data.length - end || size > maxLoggedBytes) return null;
+  if (type !== "put" || size !== data.length - end) return null;
+  if (size > getMaxLoggedBytes(clusterVersion)) return null;
   if (typeof replace !== "boolean" || !Number.isSafeInteger(after)) return null;
   return describesFile(fields) ? ({ ...fields, bytes: data.subarray(end) } as PutEntry) : null;
 }

@@ -6,8 +6,8 @@ import { CoreError } from "../types/errors.ts";
 import type { UploadOptions } from "../types/files.ts";
 import { maxFileBytes } from "./file-entry.ts";
 
-/** A file up to this size stays in memory, and reaches the voters inside one message. */
-const maxInlineBytes = 48 * 1024;
+/** A file up to this size always stays in memory, and fits in one message to any node. */
+export const maxInlineBytes: number = 48 * 1024;
 /** An abort takes effect between two parts. */
 const partBytes = 1024 * 1024;
 /** A source that computes tiny chunks never waits, and would block the event loop. */
@@ -63,7 +63,7 @@ export class PutSource {
       this.#stream = content;
       return;
     }
-    this.#keep(this.#accept(content));
+    this.#keep(this.#accept(content), maxInlineBytes);
     this.#checkEnd();
     if (content.length > maxInlineBytes) this.#stamp = getStamp(content);
   }
@@ -73,18 +73,39 @@ export class PutSource {
     return this.#head !== null && this.failure === undefined;
   }
 
+  /** Whether the content has yet to be read from a stream, which takes memory. */
+  get isStreaming(): boolean {
+    return this.#stream !== null;
+  }
+
   /**
    * Call it first. Resolves with a copy of the whole content, or with null if that is not small.
    */
   async readInline(signal: AbortSignal): Promise<Uint8Array | null> {
-    while (this.#stream !== null && this.#size <= maxInlineBytes) {
+    return (await this.readAhead(signal, maxInlineBytes)) === null ? null : this.copyWhole();
+  }
+
+  /**
+   * Call it first. Resolves with the size of the content, or with null if that exceeds `maxBytes`.
+   */
+  async readAhead(signal: AbortSignal, maxBytes: number): Promise<number | null> {
+    while (this.#stream !== null && this.#size <= maxBytes) {
       const chunk = await this.#next(signal);
-      if (chunk !== null) this.#keep(chunk);
+      if (chunk !== null) this.#keep(chunk, maxBytes);
     }
-    if (this.#size > maxInlineBytes) return null;
+    return this.#size <= maxBytes ? this.#size : null;
+  }
+
+  /** Returns a copy of the content, once {@link readAhead} has resolved with its size. */
+  copyWhole(): Uint8Array {
     const head = this.#head as Uint8Array[];
-    if (head.length !== 1) this.#head = [concatBytes(head)];
-    const bytes = this.#head?.[0] as Uint8Array;
+    let [bytes] = head as [Uint8Array];
+    if (this.#stamp !== undefined) {
+      if (bytes.length !== this.#size) this.#failChanged("detached or resized");
+      bytes = copyBytes(bytes);
+      if (crc32(bytes) !== this.#stamp) this.#failChanged("modified");
+    } else if (head.length !== 1) bytes = concatBytes(head);
+    this.#head = [bytes];
     if (this.#expected.checksum !== undefined) this.#checkChecksum(hash("sha256", bytes, "hex"));
     return bytes;
   }
@@ -138,8 +159,8 @@ export class PutSource {
   /**
    * A stream may reuse its buffer for the next chunk, which is read only while the head is small.
    */
-  #keep(chunk: Uint8Array): void {
-    if (chunk.length > 0) this.#head?.push(this.#size <= maxInlineBytes ? copyBytes(chunk) : chunk);
+  #keep(chunk: Uint8Array, maxBytes: number): void {
+    if (chunk.length > 0) this.#head?.push(this.#size <= maxBytes ? copyBytes(chunk) : chunk);
   }
 
   async #next(signal: AbortSignal): Promise<Uint8Array | null> {

@@ -19,6 +19,7 @@ import {
 } from "../protocol/file-entry.ts";
 import { refPrefix } from "../protocol/file-ref.ts";
 import { type RecentPut, RecentPuts } from "./recent-puts.ts";
+import { UnsavedFiles } from "./unsaved-files.ts";
 
 /** A constant, because replicas with different limits would diverge. */
 export const maxFiles = 1_000_000;
@@ -85,7 +86,7 @@ export class FileCatalog {
    * The files of the `put` entries that this process has applied, until it has a copy of them. Not
    * replicated. It is kept here, because a start applies entries before the copies are known.
    */
-  readonly unsaved: Map<string, FileRecord> = new Map();
+  readonly unsaved: UnsavedFiles = new UnsavedFiles();
   #uploadKey: string | undefined;
   #recentPuts = new RecentPuts();
   #byId = new Map<string, FileRecord>();
@@ -221,7 +222,7 @@ export class FileCatalog {
     let result = "full";
     if (this.#hasRoomFor(name)) {
       const file = toFileRecord(this.index, entry);
-      this.unsaved.set(file.id, file);
+      this.unsaved.add(file);
       result = this.#publish(file, entry.replace, entry.bytes);
     }
     this.#recentPuts.add([tag, this.index, result]);

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { startFileCluster } from "./failing-cluster.ts";
 
 /** Too large for the log, so that a put stages it. */
-const content = Buffer.alloc(40_000, 7);
+const content = Buffer.alloc(140_000, 7);
 
 it("does not count a learner or a minority", async () => {
   const { run, leader, startFourth } = await startFileCluster(new Set([2, 3]));

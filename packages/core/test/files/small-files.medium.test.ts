@@ -90,8 +90,8 @@ it("logs one entry for a small file, and packs the copies of a burst", async () 
   expect([countCopies(), listPacks(1).length]).toEqual([[2, 2, 2], 1]);
   for (const id of ids) await expectFiles(id, numbers);
   expect(await countEntries("empty", new Uint8Array(0))).toBe(1);
-  expect(await countEntries("largest", createContent(32 * 1024))).toBe(1);
-  expect(await countEntries("larger", createContent(32 * 1024 + 1))).toBe(2);
+  expect(await countEntries("largest", createContent(128 * 1024))).toBe(1);
+  expect(await countEntries("larger", createContent(128 * 1024 + 1))).toBe(2);
 });
 
 it.each([

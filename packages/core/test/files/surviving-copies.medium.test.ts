@@ -6,7 +6,7 @@ import { readAll } from "./support.ts";
 type Cluster = ReturnType<typeof createCluster>;
 
 /** "b" is too large for the log, which would otherwise count as a copy. */
-const contents = { a: Buffer.from("a"), b: Buffer.alloc(40_000, "b") };
+const contents = { a: Buffer.from("a"), b: Buffer.alloc(140_000, "b") };
 const isCopy = (path: string): boolean => path.startsWith("/data/blobs/");
 const listCopies = (cluster: Cluster, id: number): string[] =>
   [...cluster.image(id).keys()].filter(isCopy).sort();

@@ -6,7 +6,7 @@ import { StageGate } from "../../src/replication/stage-gate.ts";
 import { startFileCluster } from "./failing-cluster.ts";
 
 /** Too large for the log, so that a put stages it. */
-const content = Buffer.alloc(40_000, 7);
+const content = Buffer.alloc(140_000, 7);
 const timeout = { code: "OCTOPII_TIMEOUT", outcome: "failed" };
 
 it.each<[string, (node: Node) => Promise<void>, number[]]>([

@@ -311,7 +311,7 @@ describe("a continuous backup", () => {
     const cluster = await startWithFiles();
     cluster.destination.before = () => Promise.reject(new Error("503 Slow Down"));
     // The log would keep a small file.
-    await cluster.put("lost", 40_000);
+    await cluster.put("lost", 140_000);
     cluster.crash(1, 2, 3);
     cluster.destination.before = () => undefined;
     await cluster.start();

@@ -19,7 +19,7 @@ import { writeClient } from "./support/lossy-node.ts";
 const directory = temporaryDirectory();
 const cluster = "builds";
 /** Too large for the log, from which a survivor could read it. */
-const second = "second".repeat(6_000);
+const second = "second".repeat(22_000);
 const store = defineStore({
   name: cluster,
   tables: { ready: table<boolean>() },

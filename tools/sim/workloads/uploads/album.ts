@@ -74,7 +74,7 @@ export const formatLabel = (number: number): string => String(number).padStart(l
 
 /** One content in seven is too large for a log entry. */
 export function createContent(number: number): Buffer {
-  const outputLength = number % 7 === 0 ? 50_000 : 100;
+  const outputLength = number % 7 === 0 ? 140_000 : 100;
   const content = createHash("shake128", { outputLength }).update(`${number}`).digest();
   content.write(formatLabel(number));
   return content;

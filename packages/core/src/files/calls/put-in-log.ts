@@ -1,15 +1,23 @@
+import { packVersion } from "../../protocol/envelope.ts";
 import {
   type FileEntry,
   type FileResult,
-  maxLoggedBytes,
+  getMaxLoggedBytes,
   type StageEntry,
 } from "../../protocol/file-entry.ts";
 import type { RetryState } from "../../protocol/retry.ts";
 import { CoreError, isCoreError } from "../../types/errors.ts";
 import type { FileParts } from "./collect-majority.ts";
+import { maxOverheadBytes } from "./put-queue.ts";
 
-/** More than an entry needs beside the content and the name. */
-const maxOverheadBytes = 384;
+const measureEntry = (name: string, size: number): number =>
+  size + Buffer.byteLength(JSON.stringify(name)) + maxOverheadBytes;
+
+/** Whether an entry can carry the file. Its index will follow that of the current version. */
+export const fitsInLog = ({ config, group }: FileParts, name: string, size: number): boolean =>
+  group.addressBook.version.current >= packVersion &&
+  size <= getMaxLoggedBytes(group.addressBook.version.current) &&
+  measureEntry(name, size) <= config.maxEntryBytes;
 
 /**
  * Puts a small file with a single entry that carries its content.
@@ -19,18 +27,15 @@ const maxOverheadBytes = 384;
  *   stage the file instead.
  */
 export async function putInLog(
-  { config, group, files }: FileParts,
+  { group, files }: FileParts,
   file: Omit<StageEntry, "type"> & { readonly replace: boolean; readonly bytes: Uint8Array },
   state: RetryState,
   commit: (entry: FileEntry, state: RetryState) => Promise<FileResult>,
 ): Promise<FileResult | null> {
-  const entryBytes = file.size + Buffer.byteLength(JSON.stringify(file.name)) + maxOverheadBytes;
-  if (file.size > maxLoggedBytes || entryBytes > config.maxEntryBytes) return null;
-  if (!files.logRoom.isAvailable) return null;
   const claim = files.copies.space.claim();
   try {
     // The entry and the copy each take the file's size.
-    await claim.ensure(2 * entryBytes);
+    await claim.ensure(2 * measureEntry(file.name, file.size));
     const after = group.raft.status().commitIndex;
     const result = await commit({ ...file, type: "put", after }, state);
     if (result.status !== "stale") return result;

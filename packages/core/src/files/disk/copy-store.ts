@@ -24,6 +24,8 @@ interface WriteOptions {
   readonly signal?: AbortSignal | undefined;
   /** Receives the number of bytes that have arrived so far. */
   readonly onBytes?: ((bytes: number) => void) | undefined;
+  /** See {@link SpaceBudget.claim}. */
+  readonly isOwed?: boolean;
 }
 
 interface WriteTarget extends Pick<BlockWriterSettings, "tag" | "turns"> {
@@ -244,9 +246,9 @@ export class CopyStore {
   async #writeFile(
     { folder, path, expected, ...settings }: WriteTarget,
     chunks: Chunks,
-    { signal, onBytes }: WriteOptions,
+    { signal, onBytes, isOwed }: WriteOptions,
   ): Promise<Omit<FileContent, "id">> {
-    const claim = this.space.claim();
+    const claim = this.space.claim(isOwed);
     // A file of one piece takes one write, so a durable write saves the separate fsync.
     const hasDurableWrites = expected !== undefined && expected.size <= pieceBytes;
     const open = () =>

@@ -9,7 +9,7 @@ import type { CopyStore } from "./copy-store.ts";
 import type { FolderSyncer } from "./folder-syncer.ts";
 
 /** These two limits bound what the removal of one file rewrites. */
-export const maxPackBytes: number = 256 * 1024;
+export const maxPackBytes: number = 512 * 1024;
 export const maxPackMembers = 256;
 /** A start opens every pack, but no ordinary copy, so fewer files get a copy each. */
 export const minPackMembers = 4;

@@ -30,6 +30,8 @@ export interface SpaceClaim {
 export class SpaceBudget {
   /** Set by a refusal. The clean-up resets it. */
   isShort = false;
+  /** Returns the size of the files that the log has accepted, and that have no copy yet. */
+  getOwedBytes: () => number = () => 0;
   readonly #settings: Settings;
   readonly #path: string;
   #claimedBytes = 0;
@@ -43,7 +45,8 @@ export class SpaceBudget {
     this.#path = path;
   }
 
-  claim(): SpaceClaim {
+  /** @param isOwed - Whether it is for files from the log, whose space the others leave free. */
+  claim(isOwed = false): SpaceClaim {
     let claimed = 0;
     let uncheckedBytes = Infinity;
     const set = (bytes: number): void => {
@@ -57,7 +60,8 @@ export class SpaceBudget {
         const { space, spentBefore } = await this.#measuring;
         // A write that ended during the measurement has left its claim, but may not be in it.
         const unseenBytes = this.#spentBytes - spentBefore;
-        if (space?.totalBytes) this.#check(space, Math.max(0, bytes - claimed) + unseenBytes);
+        const othersBytes = unseenBytes + (isOwed ? 0 : this.getOwedBytes());
+        if (space?.totalBytes) this.#check(space, Math.max(0, bytes - claimed) + othersBytes);
         set(Math.max(claimed, bytes));
         uncheckedBytes = 0;
       },
@@ -87,7 +91,7 @@ export class SpaceBudget {
     const problem = lacksInodes
       ? `only ${freeInodes} free inodes`
       : `${freeBytes} free bytes, but transfers need ${neededBytes}, and ${marginBytes} must stay free (twice minFreeBytes)`;
-    const message = `Cannot store the file: ${this.#path} has ${problem}. Delete files, or add space.`;
+    const message = `Cannot store the file: ${this.#path} has ${problem}. Delete files, or add space. To delete unused uploads now, run "octopii data purge --ignore-grace".`;
     throw new CoreError("OCTOPII_NO_SPACE", message);
   }
 }

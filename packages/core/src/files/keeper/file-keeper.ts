@@ -13,8 +13,8 @@ import { packVersion } from "../../protocol/envelope.ts";
 import {
   type FileContent,
   type FileRecord,
+  getMaxLoggedBytes,
   getStageIndex,
-  maxLoggedBytes,
   toFileInfo,
 } from "../../protocol/file-entry.ts";
 import {
@@ -23,6 +23,7 @@ import {
   type HoldState,
   holdsAllMethod,
 } from "../../protocol/file-methods.ts";
+import { maxInlineBytes } from "../../protocol/put-source.ts";
 import type { AttemptLimits } from "../../protocol/retry.ts";
 import type { CatalogChange, FileCatalog } from "../../replication/file-catalog.ts";
 import { CoreError, closedNodeError, isCoreError } from "../../types/errors.ts";
@@ -236,8 +237,8 @@ export class FileKeeper implements Feature {
     if (!this.#isLoaded) await this.load();
     if (this.#transfers.size >= maxTransfers && !this.#transfers.has(file.id))
       throw new CoreError("OCTOPII_BUSY", `Node ${config.id} is storing too many files.`);
-    const isNew =
-      file.bytes === undefined && !this.#transfers.has(file.id) && !this.#holds(file.id);
+    const isLarge = file.bytes === undefined || file.size > maxInlineBytes;
+    const isNew = isLarge && !this.#transfers.has(file.id) && !this.#holds(file.id);
     const backlogBytes = isNew ? this.#findBacklog() : null;
     if (backlogBytes !== null) {
       await sleep(scheduler, holdPollMs, this.closed);
@@ -458,9 +459,11 @@ export class FileKeeper implements Feature {
 
   /** The repair of a damaged copy is never packed, so that it takes precedence over that copy. */
   mayPack({ id, size }: HoldRequest): boolean {
-    if (size > maxLoggedBytes || this.hasCopy(id) || this.#transfers.has(id)) return false;
+    const version = this.#host.group.addressBook.version.current;
+    if (size > getMaxLoggedBytes(version) || this.hasCopy(id) || this.#transfers.has(id))
+      return false;
     const isPublished = this.#catalog.get(id) !== undefined && !this.#catalog.isStaged(id);
-    return isPublished && this.#host.group.addressBook.version.current >= packVersion;
+    return isPublished && version >= packVersion;
   }
 
   async #fetchIntoPack(file: HoldRequest): Promise<void> {

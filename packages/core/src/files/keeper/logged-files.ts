@@ -4,6 +4,7 @@ import type { Entry, Index } from "@octopii/raft";
 import { decodeEnvelope } from "../../protocol/envelope.ts";
 import { type FileContent, getStageIndex, maxLoggedBytes } from "../../protocol/file-entry.ts";
 import type { AttemptLimits } from "../../protocol/retry.ts";
+import type { CopyStore } from "../disk/copy-store.ts";
 import type { FilesHost } from "../files-host.ts";
 import type { Packer, Urgency } from "./packer.ts";
 
@@ -13,6 +14,7 @@ const filesPerBatch = 256;
 type LoggedFile = FileContent & { readonly bytes: Uint8Array };
 
 interface LoggedFilesOwner {
+  readonly copies: CopyStore;
   readonly packer: Packer;
   load(): Promise<void>;
   hasCopy(id: string): boolean;
@@ -37,6 +39,7 @@ export class LoggedFiles {
   constructor(host: FilesHost, owner: LoggedFilesOwner) {
     this.#host = host;
     this.#owner = owner;
+    owner.copies.space.getOwedBytes = () => host.group.stateMachine.files.unsaved.bytes;
     host.group.snapshotGate.attach((index) => this.secure(index));
   }
 
@@ -66,7 +69,7 @@ export class LoggedFiles {
       if (!(await this.#isOnOtherVoters(index))) await this.#saveAll(index, "forced");
     }
     const { unsaved } = this.#host.group.stateMachine.files;
-    for (const id of unsaved.keys()) if (getStageIndex(id) <= index) unsaved.delete(id);
+    for (const { id } of unsaved.values()) if (getStageIndex(id) <= index) unsaved.delete(id);
   }
 
   async #saveAll(index: Index, urgency: Urgency): Promise<void> {

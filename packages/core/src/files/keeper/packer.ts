@@ -15,11 +15,17 @@ import type { CopyCleaner } from "./copy-cleaner.ts";
 
 /** No put waits for a copy of a file that is in the log, so its pack may wait to fill up. */
 const lingerMs = 50;
-const maxQueuedBytes = 16 * 1024 * 1024;
+/** More than the backlog that `LogRoom` allows, and the entries that are then on their way. */
+const maxQueuedBytes = 32 * 1024 * 1024;
+/**
+ * A write takes about eight turns of the event loop, in each of which the log may accept a pack's
+ * worth of files.
+ */
+const maxWrites = 8;
 
 /**
  * - `later`: waits for other files.
- * - `now`: waits only for the running write.
+ * - `now`: waits only for the running writes.
  * - `forced`: like `now`, and may use the space that files otherwise leave free.
  */
 export type Urgency = "later" | "now" | "forced";
@@ -37,16 +43,19 @@ interface PackerOwner {
   onStored(id: string): void;
 }
 
-/** Collects small files, and writes one pack at a time. Needs cluster version 3. */
+/** Collects small files, and writes them as packs. Needs cluster version 3. */
 export class Packer {
   readonly #host: FilesHost;
   readonly #owner: PackerOwner;
-  /** Includes the files of the running write. */
+  /** Includes the files of the running writes. */
   readonly #queue = new Map<string, Queued>();
   #queuedBytes = 0;
+  /** The files that no write has taken yet. */
+  readonly #waiting = new Set<Queued>();
+  #waitingBytes = 0;
   #random: Random | undefined;
   #timer: Timer | undefined;
-  #isWriting = false;
+  #writeCount = 0;
   #isUrgent = false;
 
   constructor(host: FilesHost, owner: PackerOwner) {
@@ -78,6 +87,8 @@ export class Packer {
       queued = { id, size, checksum, bytes: copyBytes(bytes), isForced: false, done };
       this.#queue.set(id, queued);
       this.#queuedBytes += size;
+      this.#waiting.add(queued);
+      this.#waitingBytes += size;
     }
     queued.isForced ||= urgency === "forced";
     this.#isUrgent ||= urgency !== "later";
@@ -86,32 +97,36 @@ export class Packer {
   }
 
   close(): void {
-    this.#timer?.cancel();
-    void this.#flush();
+    this.#isUrgent = true;
+    this.#schedule();
   }
 
+  /** Starts a write for each full pack, and one for the rest once no other is running. */
   #schedule(): void {
-    if (this.#isWriting || this.#queue.size === 0) return;
-    const fillsPack = this.#queuedBytes >= maxPackBytes || this.#queue.size >= maxPackMembers;
-    if (this.#isUrgent || fillsPack) void this.#flush();
+    const fillsPack = (): boolean =>
+      this.#waitingBytes >= maxPackBytes || this.#waiting.size >= maxPackMembers;
+    while (this.#writeCount < maxWrites && fillsPack()) void this.#flush();
+    if (this.#writeCount > 0 || this.#waiting.size === 0) return;
+    if (this.#isUrgent) void this.#flush(true);
     else this.#timer ??= this.#host.scheduler.setTimer(lingerMs, () => void this.#flush());
   }
 
-  async #flush(): Promise<void> {
-    if (this.#isWriting) return;
-    this.#isWriting = true;
+  /** @param waitsForCaller - Whether the caller may be adding further files in this turn. */
+  async #flush(waitsForCaller = false): Promise<void> {
+    this.#writeCount++;
     this.#timer?.cancel();
     this.#timer = undefined;
-    // The caller may be adding several files in this turn.
-    await Promise.resolve();
+    if (waitsForCaller) await Promise.resolve();
     const batch: Queued[] = [];
     let bytes = 0;
-    for (const queued of this.#queue.values()) {
+    for (const queued of this.#waiting) {
       if (bytes >= maxPackBytes || batch.length === maxPackMembers) break;
+      this.#waiting.delete(queued);
       batch.push(queued);
       bytes += queued.size;
     }
-    this.#isUrgent &&= batch.length < this.#queue.size;
+    this.#waitingBytes -= bytes;
+    this.#isUrgent &&= this.#waiting.size > 0;
     try {
       await this.#owner.track(() => this.#write(batch, bytes));
       for (const { done } of batch) done.resolve();
@@ -120,7 +135,7 @@ export class Packer {
     }
     for (const { id } of batch) this.#queue.delete(id);
     this.#queuedBytes -= bytes;
-    this.#isWriting = false;
+    this.#writeCount--;
     this.#schedule();
   }
 
@@ -132,15 +147,16 @@ export class Packer {
     const isRetained = owner.cleaner.isRetained(catalog.index);
     const files = batch.filter(({ id }) => isRetained || !catalog.isGone(id));
     const isForced = files.some((file) => file.isForced);
+    const isOwed = files.some(({ id }) => catalog.unsaved.has(id));
     if (files.length < minPackMembers && !isForced) {
       for (const file of files) {
-        await owner.copies.write(file, [file.bytes]);
+        await owner.copies.write(file, [file.bytes], { isOwed });
         owner.onStored(file.id);
       }
       return;
     }
     this.#random ??= random.fork("packs");
-    const claim = owner.copies.space.claim();
+    const claim = owner.copies.space.claim(isOwed);
     try {
       // The space is measured in this folder.
       await owner.copies.folders.make(owner.copies.root);

@@ -1,0 +1,128 @@
+import { onAbort } from "@octopii/common";
+import type { Clock } from "@octopii/interfaces";
+
+/** The initial and smallest window. A link of 1 Mbit/s sends it in half a second. */
+const minWindowBytes = 64 * 1024;
+export const maxWindowBytes: number = 16 * 1024 * 1024;
+/** Puts may delay each other by this much, or by this part of a lone put's time if that is more. */
+const minQueueMs = 50;
+const queueShare = 0.75;
+/** After this long without a put, the window starts again, because the link may have changed. */
+const maxIdleMs = 5_000;
+
+/** One put's share of a {@link PutWindow}. */
+export interface Turn {
+  readonly bytes: number;
+  /** Records that a majority has those bytes, which lets further puts begin. */
+  confirm(): void;
+  /** Call it once, when the put has ended. */
+  end(): void;
+}
+
+/**
+ * Admits puts in order, while their bytes fit in what the cluster stores in about a round trip.
+ * Any more would only wait in the log or on the link, where commands cannot overtake them.
+ *
+ * The window follows the time until a majority has a put's bytes, like TCP Vegas. It grows while
+ * puts wait and that time stays near the shortest one, and otherwise shrinks. The allowed delay is
+ * relative, because concurrent puts also wait for each other's fsyncs, however fast the link is.
+ */
+export class PutWindow {
+  /** The puts that have a turn. */
+  runningCount = 0;
+  readonly #clock: Clock;
+  readonly #maxPuts: number;
+  readonly #getMaxBytes: () => number;
+  readonly #waiters = new Set<() => void>();
+  #windowBytes = minWindowBytes;
+  #inFlightBytes = 0;
+  #baseMs = Infinity;
+  #last = { bytes: 0, elapsedMs: 0, endedAt: -Infinity };
+
+  constructor(clock: Clock, maxPuts: number, getMaxBytes = (): number => maxWindowBytes) {
+    this.#clock = clock;
+    this.#maxPuts = maxPuts;
+    this.#getMaxBytes = getMaxBytes;
+  }
+
+  /** Whether a put of `bytes` would take at most `limitMs` at the rate of the last one. */
+  isFasterThan(bytes: number, limitMs: number): boolean {
+    const last = this.#last;
+    return bytes * last.elapsedMs < limitMs * last.bytes;
+  }
+
+  /** Returns undefined if the put must wait. */
+  tryAdmit(bytes: number): Turn | undefined {
+    if (this.runningCount === 0 && this.#clock.now() - this.#last.endedAt > maxIdleMs) {
+      this.#windowBytes = minWindowBytes;
+      this.#last = { bytes: 0, elapsedMs: 0, endedAt: -Infinity };
+    }
+    return this.#waiters.size === 0 && this.#hasRoom ? this.#begin(bytes) : undefined;
+  }
+
+  /** Call it after {@link tryAdmit} has failed. Rejects with the signal's reason. */
+  wait(bytes: number, signal: AbortSignal): Promise<Turn> {
+    return new Promise((resolve, reject) => {
+      signal.throwIfAborted();
+      const unsubscribe = onAbort(signal, (reason) => {
+        this.#waiters.delete(admit);
+        unsubscribe();
+        reject(reason);
+      });
+      const admit = (): void => {
+        unsubscribe();
+        resolve(this.#begin(bytes));
+      };
+      this.#waiters.add(admit);
+    });
+  }
+
+  get #hasRoom(): boolean {
+    return this.runningCount < this.#maxPuts && this.#inFlightBytes < this.#windowBytes;
+  }
+
+  #begin(bytes: number): Turn {
+    const startedAt = this.#clock.now();
+    const isProbe = this.#windowBytes <= Math.max(minWindowBytes, bytes);
+    let heldBytes = bytes;
+    const release = (): void => {
+      this.#inFlightBytes -= heldBytes;
+      heldBytes = 0;
+      for (const admit of this.#waiters) {
+        if (!this.#hasRoom) return;
+        this.#waiters.delete(admit);
+        admit();
+      }
+    };
+    this.runningCount++;
+    this.#inFlightBytes += bytes;
+    return {
+      bytes,
+      confirm: () => {
+        if (heldBytes === 0) return;
+        this.#resize(bytes, startedAt, isProbe);
+        release();
+      },
+      end: () => {
+        this.runningCount--;
+        release();
+      },
+    };
+  }
+
+  /** @param isProbe - Whether the window was too small to delay the put. */
+  #resize(bytes: number, startedAt: number, isProbe: boolean): void {
+    const endedAt = this.#clock.now();
+    const elapsedMs = endedAt - startedAt;
+    this.#last = { bytes, elapsedMs, endedAt };
+    // A probe also raises the base, because a new leader may be further away.
+    if (isProbe || elapsedMs < this.#baseMs) this.#baseMs = elapsedMs;
+    const targetMs = this.#baseMs + Math.max(minQueueMs, queueShare * this.#baseMs);
+    // Over one round trip, this scales the window to the size at which puts take the target time.
+    const gain = Math.max(-0.5, Math.min(targetMs / elapsedMs - 1, 1));
+    const isLimiting = this.#waiters.size > 0 && this.runningCount < this.#maxPuts;
+    if (gain > 0 && !isLimiting) return;
+    const wanted = Math.max(this.#windowBytes, bytes) + gain * bytes;
+    this.#windowBytes = Math.max(minWindowBytes, Math.min(wanted, this.#getMaxBytes()));
+  }
+}
