@@ -45,6 +45,12 @@ export interface Rollout {
   /** Runs the next step, if there is one, and keeps none of its changes. Throws if it fails. */
   tryStep(limitMs: number): void;
   /**
+   * Commits one short slice of the work that must precede the next step, on the leader. It rejects
+   * if the slice is merely to be repeated.
+   * @returns Whether the step may run, or the error of a migration that has failed. Default: true.
+   */
+  prepareStep?(): Promise<boolean | Error>;
+  /**
    * Commits the next step, on the leader. It rejects if the step is merely to be repeated.
    * @returns The error of a step that has failed, or null. If its `details.exceedsLimit` is true,
    *   its message quotes no data.

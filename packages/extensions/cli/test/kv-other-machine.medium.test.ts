@@ -53,7 +53,7 @@ it.each([
   const shop = defineStore({
     name: "shop",
     version: 2,
-    migrations: { 2: () => undefined },
+    migrations: { 2: { from: {}, rows: {} } },
     include,
   });
   await using _node = await startNode(shop, options);

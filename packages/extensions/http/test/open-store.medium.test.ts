@@ -41,7 +41,7 @@ it("is ready while its migration waits for an older server, so that a deploy goe
   const createMonitor = (node: StoreNode) => createHttpHandler(node, { registry: new Registry() });
   await using old = openStore(defineStore({ name: "app" }), { directory }, { createMonitor });
   await old.start();
-  const app = defineStore({ name: "app", version: 2, migrations: { 2: () => undefined } });
+  const app = defineStore({ name: "app", version: 2, migrations: { 2: { from: {}, rows: {} } } });
   // Another spelling of the directory selects another store, as if in a second process.
   await using next = openStore(app, { directory: `${directory}/.` });
   await next.start();

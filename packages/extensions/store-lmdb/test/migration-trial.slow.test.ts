@@ -6,7 +6,7 @@ import { lmdbEngine } from "../src/index.ts";
 const eventually = { timeout: 60_000 };
 const tables = { prices: table<number>() };
 
-const define = (migration?: Migration<typeof tables>) =>
+const define = (migration?: Migration<typeof tables, typeof tables>) =>
   defineStore({
     name: "shop",
     version: migration ? 2 : 1,
@@ -18,9 +18,12 @@ const define = (migration?: Migration<typeof tables>) =>
 
 /** Returns a release that converts the prices to cents, and then calls `end`. */
 const defineInCents = (end: () => void) =>
-  define(({ db }) => {
-    for (const { key, value } of db.prices.range()) db.prices.set(key, 100 * value);
-    end();
+  define({
+    from: tables,
+    step({ db }) {
+      for (const { key, value } of db.prices.range()) db.prices.set(key, 100 * value);
+      end();
+    },
   });
 
 function fail(): never {

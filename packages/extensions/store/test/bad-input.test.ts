@@ -124,7 +124,7 @@ describe("defineStore", () => {
     [{ tables: { a: table } }, "created by table()"],
     [{ commands: { a: { run: () => 1 } } }, "Standard Schema"],
     [{ jobs: { a: { input: z.number(), run: () => 1, retries: 1 } } }, "a.retries is unknown"],
-    [{ migrations: { 2: () => 1 } }, "migrations.2 must be"],
+    [{ migrations: { 2: { from: {}, rows: {} } } }, "migrations.2 must be"],
     [
       { include: [defineModule({ tables: { a: table() } })], tables: { a: table() } },
       "tables.a is defined twice",

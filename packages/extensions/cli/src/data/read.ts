@@ -18,13 +18,15 @@ import { renderColumns, renderRows } from "./row-table.ts";
 const maxPageRows = 1_000;
 
 export async function listTables(call: ReadCall, { system }: { system?: true }): Promise<void> {
-  const { name, revision, tables: all } = await describeStore(call);
+  const { name, revision, tables: all, failedRow } = await describeStore(call);
   const tables: Awaited<ReturnType<typeof measureTable>>[] = [];
   for (const table of all)
     if (system || !table.isSystem) tables.push(await measureTable(table, call));
   const omitted = getNames(all.filter((one) => one.isSystem && !system && hasData(one)));
   if (call.json)
-    return void call.io.stdout.write(`${showValue({ name, revision, tables, omitted })}\n`);
+    return void call.io.stdout.write(
+      `${showValue({ name, revision, tables, omitted, ...(failedRow && { failedRow }) })}\n`,
+    );
   const showSize = ({ rows, bytes }: Partial<TableSize>): string[] =>
     bytes === undefined ? ["-", "-"] : [String(rows), formatSize(bytes)];
   const lines = tables.flatMap((table) => [
@@ -46,6 +48,9 @@ export async function listTables(call: ReadCall, { system }: { system?: true }):
   const owned = getNames(tables.filter(({ isSystem, isReadOnly }) => isReadOnly && !isSystem));
   const notes = [
     ...problems,
+    ...(failedRow
+      ? [`The migration has failed at row ${showKey(failedRow.key)} of table ${failedRow.table}.`]
+      : []),
     ...(owned.length > 0 ? [`Read-only tables of modules: ${owned.join(", ")}.`] : []),
     ...(omitted.length > 0
       ? [

@@ -51,7 +51,8 @@ const define = (fields: string, name = "store"): string =>
   `export const ${name} = defineStore({ name: "app", ${fields} });`;
 const uniqueAge = define('tables: { users: table<{ age: number }>().unique("age", ["age"]) }');
 const withMigration = (step: string): string =>
-  define(`version: 2, tables: { users: table() }, migrations: { 2: ${step} }`);
+  define(`version: 2, tables: { users: table() },
+    migrations: { 2: { from: { users: table() }, step: ${step} } }`);
 
 describe("octopii schema check", () => {
   it("exits with 1 for harm to a cluster, and escapes the examples", async () => {

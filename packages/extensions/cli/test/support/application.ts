@@ -102,7 +102,7 @@ export async function startApplication(
       name: "app",
       include: [application, ...include],
       version,
-      migrations: version === 1 ? {} : { [version]: () => undefined },
+      migrations: version === 1 ? {} : { [version]: { from: {}, rows: {} } },
     }) as unknown as typeof application;
     const node = await startNode(extended, nodeOptions, logger && { logger });
     return { node, ...clients, migrate: () => node.close().then(() => start(version + 1)) };

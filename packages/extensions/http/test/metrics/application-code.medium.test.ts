@@ -13,7 +13,7 @@ function end(_: object, result: string): void {
 }
 
 const older = { name: "shop", version: 4, release: 70 };
-const newer = { name: "shop", version: 5, release: 71, migrations: { 5: () => undefined } };
+const newer = { name: "shop", version: 5, release: 71, migrations: { 5: { from: {}, rows: {} } } };
 const defineShop = (code: typeof older) =>
   defineStateMachine({
     ...code,

@@ -1,4 +1,11 @@
-import { isNewer, isSameRelease, type Release, settlesWithin, sleep } from "@octopii/common";
+import {
+  isNewer,
+  isSameRelease,
+  isSameValue,
+  type Release,
+  settlesWithin,
+  sleep,
+} from "@octopii/common";
 import { CoreError, type NodeEvent } from "@octopii/core";
 import type {
   Rollout,
@@ -9,15 +16,16 @@ import type {
 } from "@octopii/core/internal";
 import type { NodeId } from "@octopii/interfaces";
 import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
-import { getMaxWriteBytes } from "../data/machine/entry.ts";
 import { sweepRows } from "../data/tables/write-row.ts";
 import { createUnavailableError, isExpiryBacklog, StoreError } from "../definition/errors.ts";
 import { createNotLeaderError } from "../execution/executor/executor.ts";
-import { Overlay } from "../execution/executor/overlay.ts";
-import { Transaction } from "../execution/executor/transaction.ts";
+import type { Transaction } from "../execution/executor/transaction.ts";
 import type { Manifest } from "./manifest.ts";
 import type { ManifestRecorder } from "./manifest-recorder.ts";
-import { createMigrationError, MigrationRun } from "./migration-run.ts";
+import { createMigrationError, RowError } from "./migration-errors.ts";
+import { MigrationRun } from "./migration-run.ts";
+import { MigrationTrial } from "./migration-trial.ts";
+import type { PreparationPosition } from "./row-preparation.ts";
 import type { StoreParts } from "./store-parts.ts";
 import { isMatching, readSchema, type StoredSchema, setSchema } from "./stored-schema.ts";
 
@@ -66,8 +74,14 @@ export class SchemaMigrator implements Rollout {
   #preparing = AbortSignal.abort();
   /** Aborted unless this node serves as the leader. */
   #leading = AbortSignal.abort();
-  /** The migration whose attempt this leader has recorded. */
+  /** The migration that this leader runs. */
   #run: MigrationRun | null = null;
+  /** How far that run has prepared the rows. Undefined at the start, and null at the end. */
+  #position: PreparationPosition | null | undefined;
+  /** Whether the preparation has taken several slices, during which a rollback may have begun. */
+  #needsConfirmation = false;
+  readonly #trial: MigrationTrial;
+  #loggedRow: unknown;
   #isClosed = false;
 
   constructor(
@@ -79,6 +93,7 @@ export class SchemaMigrator implements Rollout {
     this.#parts = parts;
     this.release = releaseGate.release;
     this.describeObstacle = describeObstacle;
+    this.#trial = new MigrationTrial(parts, () => this.stored);
     this.#last = { entryId: null, stored: { version: definition.version } };
     this.migratesFrom = definition.version;
     while (definition.migrations[this.migratesFrom] !== undefined) this.migratesFrom--;
@@ -126,6 +141,7 @@ export class SchemaMigrator implements Rollout {
 
   close(): void {
     this.#isClosed = true;
+    this.#trial.close();
     this.#announcing.abort();
   }
 
@@ -141,6 +157,14 @@ export class SchemaMigrator implements Rollout {
 
   get mayStep(): boolean {
     return !this.#preparing.aborted && !this.#isClosed;
+  }
+
+  /**
+   * The failure of the migration, if this node leads and therefore cannot serve. No command runs
+   * then, so operators may read and repair rows.
+   */
+  get failure(): Error | null {
+    return this.mayStep && !this.#isMatching ? (this.#controller?.trial.error ?? null) : null;
   }
 
   get #isMatching(): boolean {
@@ -203,16 +227,21 @@ export class SchemaMigrator implements Rollout {
     return this.#parts.cluster.service(codeService, voter).schema(null, { timeoutMs: pollMs });
   }
 
+  async mayTry(): Promise<boolean> {
+    if (!(await this.#mayTryNow())) return false;
+    // If the check has taken time, the leader may have started to migrate.
+    return (await this.#trial.checkRows()) || this.#mayTryNow();
+  }
+
   /**
    * A step may end its process despite the guard, and only leaders count such crashes. So no node
    * tries a step while the leader runs the real migration to its version, or is about to.
    */
-  async mayTry(): Promise<boolean> {
+  async #mayTryNow(): Promise<boolean> {
     const { cluster, reads } = this.#parts;
     const { leader } = cluster;
     if (leader === null || leader === cluster.id) return this.#getController().isBlocked;
-    // A step keeps only the indexes that a recorded manifest of its version declares, so the trial
-    // waits until this node has applied its own.
+    // The TTLs follow the recorded manifests, so the trial waits until this node has applied its own.
     await this.#announce(leader);
     const { version, isBlocked } = await this.fetchReport(leader);
     if (version === this.release.version && isBlocked === false) return false;
@@ -220,36 +249,56 @@ export class SchemaMigrator implements Rollout {
     return cluster.leader === leader;
   }
 
-  /** Runs a step on an overlay of its own, so that no write reaches the engine or the log. */
   tryStep(limitMs: number): void {
     if (this.#isMatching) return;
-    const { machine, executor, cluster, logger } = this.#parts;
-    const { version, cursor } = this.stored;
-    const maxBytes = getMaxWriteBytes(executor.maxEntryBytes);
-    const revision = machine.head.revision + 1;
-    const tx = new Transaction(new Overlay(machine), executor.now(), revision, maxBytes);
+    const { cluster, logger } = this.#parts;
     try {
-      new MigrationRun(tx, version + 1, this.#parts).step(tx, cursor, limitMs, () => undefined);
+      this.#trial.tryStep(limitMs);
     } catch (cause) {
-      const error = createMigrationError(version + 1, cause);
-      // The real migration deletes a backlog of expired rows first, so a trial that fails because
-      // of one proves nothing. A follower that has failed before waits for the leader to delete it.
+      // The real migration first deletes a backlog of expired rows and completes the indexes, so a
+      // trial that fails for either reason proves nothing. A follower that has failed before waits
+      // for the leader to delete the backlog.
       const mustWait = this.#getController().trial.error !== null && !cluster.isLeader;
-      if (!isExpiryBacklog(cause) || mustWait) throw error;
-      logger.warn({ error }, "Trial of the migration was cut short; assuming that it works");
-    } finally {
-      tx.close();
+      const isCutShort = isExpiryBacklog(cause) ? !mustWait : this.#trial.lacksIndex(cause);
+      if (!isCutShort) throw this.#createFailure(this.stored.version + 1, cause);
+      logger.warn({ error: cause }, "Trial of the migration was cut short; assuming that it works");
     }
+  }
+
+  async prepareStep(): Promise<boolean | Error> {
+    const target = this.stored.version + 1;
+    if (this.#run?.version !== target) {
+      this.#run = new MigrationRun(target, this.#parts);
+      this.#position = undefined;
+    }
+    const [run, position] = [this.#run, this.#position];
+    if (position === null) return true;
+    const result = await this.#parts.executor.submit((tx) => {
+      try {
+        return run.prepare(tx, position);
+      } catch (cause) {
+        return this.#createFailure(target, cause);
+      }
+    });
+    // This node has lost the leadership and won it again, and other code may have written rows.
+    if (this.#run !== run) return false;
+    if (result instanceof Error) {
+      this.#run = null;
+      return result;
+    }
+    this.#position = result;
+    this.#needsConfirmation = position !== undefined && !this.stored.isMigrating;
+    return result === null;
   }
 
   async step(context: StepContext): Promise<Error | null> {
     const { executor } = this.#parts;
     const signal = this.#preparing;
-    const target = this.stored.version + 1;
-    if (this.#run?.version !== target)
-      this.#run = await executor.submit((tx) => new MigrationRun(tx, target, this.#parts));
-    const run = this.#run;
-    while (!signal.aborted) {
+    const run = this.#position === null ? this.#run : null;
+    if (this.#needsConfirmation && !(await context.confirm()))
+      throw createUnavailableError("A majority of the voters no longer runs this version.");
+    this.#needsConfirmation = false;
+    while (run !== null && !signal.aborted) {
       const error = await executor.submit((tx) => this.#runStep(tx, run, context));
       if (error === null) return null;
       if (!isExpiryBacklog(error.cause)) {
@@ -259,6 +308,15 @@ export class SchemaMigrator implements Rollout {
       await this.deleteBacklog(signal);
     }
     throw createNotLeaderError();
+  }
+
+  /** Logs the key of the row at which a migration has failed, which the error leaves out. */
+  #createFailure(target: number, cause: unknown): StoreError {
+    const row = RowError.findRow(cause);
+    if (row !== undefined && !isSameValue(row, this.#loggedRow))
+      this.#parts.logger.error({ version: target, ...row }, "Migration failed at a row");
+    this.#loggedRow = row;
+    return createMigrationError(target, cause);
   }
 
   /**
@@ -289,7 +347,7 @@ export class SchemaMigrator implements Rollout {
       measure((limitMs) => run.step(tx, stored.cursor, limitMs, save));
       return null;
     } catch (cause) {
-      return createMigrationError(target, cause);
+      return this.#createFailure(target, cause);
     }
   }
 

@@ -36,7 +36,7 @@ const define = (changes: object = {}): StoreDefinition =>
 const withTables = (changes: object, rest: object = {}) =>
   define({ tables: { ...tables, ...changes }, ...rest });
 const withMigration = (step: (context: CommandContext, cursor: never) => unknown, rest = {}) =>
-  define({ version: 2, migrations: { 2: step }, ...rest });
+  define({ version: 2, migrations: { 2: { from: tables, step } }, ...rest });
 
 /** Starts a cluster with data, and returns a function that checks a definition against it. */
 async function start(running = define()) {
@@ -304,7 +304,11 @@ describe("checkSchema", () => {
   });
 
   it.each([
-    ["is missing", define({ version: 3, migrations: { 3: () => undefined } }), "migrations[2]"],
+    [
+      "is missing",
+      define({ version: 3, migrations: { 3: { from: {}, rows: {} } } }),
+      "migrations[2]",
+    ],
     ["throws", withMigration(() => JSON.parse("{")), "JSON"],
     ["makes no progress", withMigration(() => "same"), "does not advance"],
     ["ends the process", withMigration(() => process.exit(1)), "process.exit()"],

@@ -8,7 +8,7 @@ import { defineStore, type Key, table } from "../../src/index.ts";
 const shop = defineStore({
   name: "shop",
   version: 2,
-  migrations: { 2: () => undefined },
+  migrations: { 2: { from: {}, rows: {} } },
   tables: {
     users: table(z.object({ name: z.string().trim(), age: z.coerce.number().default(0) })),
     carts: table<unknown, Key>(),

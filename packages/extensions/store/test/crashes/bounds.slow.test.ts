@@ -156,12 +156,16 @@ describe.each([
   it("fails as a migration step, until a corrected one is deployed", async () => {
     const { world, run, queries, state, deploy } = await start();
     const parts = { name: "crashes", version: 2, queries: { notes: () => [] } };
-    await deploy((host) => defineStore({ ...parts, migrations: { 2: () => host[how]() } }));
+    await deploy((host) =>
+      defineStore({ ...parts, migrations: { 2: { from: {}, step: () => host[how]() } } }),
+    );
     await world.runFor(20_000);
     await expect(run(queries.notes())).rejects.toMatchObject({
       code: "OCTOPII_STORE_MIGRATION_FAILED",
     });
-    await deploy(() => defineStore({ ...parts, migrations: { 2: () => null } }));
+    await deploy(() =>
+      defineStore({ ...parts, migrations: { 2: { from: {}, step: () => null } } }),
+    );
     await world.runFor(2_000);
     // The first upgraded follower runs the step in its trial, and then ten leaders run it.
     expect([await run(queries.notes()), state.deaths]).toEqual([[], steps]);

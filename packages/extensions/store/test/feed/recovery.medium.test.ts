@@ -75,7 +75,9 @@ describe("recovery from a lost quorum", () => {
       name: "issuer",
       version: 2,
       tables,
-      migrations: { 2: ({ db, revision }) => void db.tokens.set("migrated", revision) },
+      migrations: {
+        2: { from: {}, step: ({ db, revision }) => void db.tokens.set("migrated", revision) },
+      },
       onElected: ({ db, revision }) => db.tokens.set("elected", revision),
       queries: { read: ({ db }, key: string) => db.tokens.get(key) },
     });

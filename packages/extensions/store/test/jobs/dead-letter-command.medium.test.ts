@@ -208,12 +208,15 @@ describe("onDeadLetter", () => {
       include: [definition],
       version: 2,
       migrations: {
-        2({ db, jobs }, step = 0) {
-          fail?.(new UnrecoverableError("Gone"));
-          if (jobs.get(id)?.state !== "failed") return step + 1;
-          // This would erase the write of a command that ran during the migration.
-          db.failures.delete(id);
-          return undefined;
+        2: {
+          from: {},
+          step({ db, jobs }, step = 0) {
+            fail?.(new UnrecoverableError("Gone"));
+            if (jobs.get(id)?.state !== "failed") return step + 1;
+            // This would erase the write of a command that ran during the migration.
+            db.failures.delete(id);
+            return undefined;
+          },
         },
       },
     });

@@ -29,7 +29,7 @@ const define = (name: string, { version = 1, release = 1, migrate = (): void => 
     name: "app",
     version,
     release,
-    migrations: version === 1 ? {} : { 2: () => migrate() },
+    migrations: version === 1 ? {} : { 2: { from: {}, step: () => migrate() } },
     tables: { notes: table<string>() },
     commands: {
       note: ({ db }) => db.notes.set("timer", name),

@@ -129,9 +129,12 @@ describe("a default TTL", () => {
       include: [define(8_000)],
       version: 2,
       migrations: {
-        2({ db }) {
-          for (const { key, value } of db.links.range()) db.links.set(key, { url: value });
-          db.links.set("renamed", {});
+        2: {
+          from: { links: table({ ttlMs: 8_000 }) },
+          step({ db }) {
+            for (const { key, value } of db.links.range()) db.links.set(key, { url: value });
+            db.links.set("renamed", {});
+          },
         },
       },
     });

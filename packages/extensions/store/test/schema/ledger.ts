@@ -9,10 +9,10 @@ export interface Row {
 
 const tables = { rows: table<Row>() };
 
+export type Step = NonNullable<Migration<typeof tables, typeof tables>["step"]>;
+
 /** Upgrades five rows in each step. `onStep` may throw. */
-export function scale(
-  onStep: (cursor: string | undefined) => void = () => undefined,
-): Migration<typeof tables> {
+export function scale(onStep: (cursor: string | undefined) => void = () => undefined): Step {
   return ({ db }, cursor: string | undefined) => {
     const page = db.rows.page({ limit: 5, cursor });
     for (const { key, value } of page.entries)
@@ -26,10 +26,7 @@ export function scale(
   };
 }
 
-export function defineLedger(
-  version: number,
-  migrations: Record<number, Migration<typeof tables>> = {},
-) {
+export function defineLedger(version: number, steps: Record<number, Step> = {}) {
   const unit = 10 ** (version - 1);
   const check = (row: Row | undefined): number => {
     if (row !== undefined && row.version !== version)
@@ -39,7 +36,9 @@ export function defineLedger(
   return defineStore({
     name: "ledger",
     version,
-    migrations,
+    migrations: Object.fromEntries(
+      Object.entries(steps).map(([target, step]) => [target, { from: tables, step }]),
+    ),
     tables,
     commands: {
       add({ db }, key: string) {

@@ -13,9 +13,12 @@ const definePrices = (getCursor?: (cursor: never) => unknown) =>
     version: getCursor ? 2 : 1,
     migrations: getCursor
       ? {
-          2({ db }, cursor) {
-            db.prices.set("tea", (db.prices.get("tea") ?? 0) * 100);
-            return getCursor(cursor as never);
+          2: {
+            from: { prices: table<number>() },
+            step({ db }, cursor) {
+              db.prices.set("tea", (db.prices.get("tea") ?? 0) * 100);
+              return getCursor(cursor as never);
+            },
           },
         }
       : {},
@@ -66,10 +69,13 @@ describe("a migration step", () => {
           version === 1
             ? {}
             : {
-                2({ db }, cursor) {
-                  const page = db.prices.page({ cursor, limit: 1 });
-                  for (const { key, value } of page.entries) db.prices.set(key, value * 100);
-                  return page.cursor ?? -1;
+                2: {
+                  from: { prices: table<number, number>() },
+                  step({ db }, cursor) {
+                    const page = db.prices.page({ cursor, limit: 1 });
+                    for (const { key, value } of page.entries) db.prices.set(key, value * 100);
+                    return page.cursor ?? -1;
+                  },
                 },
               },
       });
@@ -97,10 +103,13 @@ describe("a migration step", () => {
       commands: { set: ({ db }, price: number) => db.prices.set("tea", price) },
       queries: { get: ({ db }) => db.prices.get("tea") },
       migrations: {
-        2({ db }, cursor) {
-          const step = Number(cursor ?? 0);
-          if (step > 0) db.prices.set("tea", (db.prices.get("tea") ?? 0) * 100);
-          return step + 1;
+        2: {
+          from: { prices: table<number>() },
+          step({ db }, cursor) {
+            const step = Number(cursor ?? 0);
+            if (step > 0) db.prices.set("tea", (db.prices.get("tea") ?? 0) * 100);
+            return step + 1;
+          },
         },
       },
     });

@@ -99,7 +99,11 @@ describe("workers", () => {
   });
 
   it.each<[string, Partial<StoreDefinition>, Partial<StoreDefinition>]>([
-    ["a migration", {}, { version: 2, minCallerVersion: 2, migrations: { 2: () => null } }],
+    [
+      "a migration",
+      {},
+      { version: 2, minCallerVersion: 2, migrations: { 2: { from: {}, rows: {} } } },
+    ],
     ["a rollback", { release: 2 }, { release: 1 }],
   ])("finish their jobs once across %s, and claim no more", async (_, before, after) => {
     let [started, isDeployed] = [0, false];

@@ -140,7 +140,7 @@ describe("the readiness of a starting node", () => {
       name: "app",
       tables,
       version: 2,
-      migrations: { 2: ({ db }) => void db.users.by.byTeam.range() },
+      migrations: { 2: { from: tables, step: ({ db }) => void db.users.by.byTeam.range() } },
     });
     const node = await restart(3, next);
     await world.runFor(3_000);

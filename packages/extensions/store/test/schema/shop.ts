@@ -64,12 +64,7 @@ export const shops = {
       },
     },
     migrations: {
-      2({ db }, cursor?: string) {
-        const page = db.orders.page({ limit: 50, cursor });
-        for (const { key, value } of page.entries)
-          db.orders.set(key, { ...value, amount: 100 * value.amount });
-        return page.cursor;
-      },
+      2: { from: tables, rows: { orders: (old) => ({ ...old, amount: 100 * old.amount }) } },
     },
   }),
 };

@@ -258,7 +258,7 @@ it("keeps a newer release's field through a rollback and a move, until a migrati
     name: "shop",
     version: 2,
     include: [define(item)],
-    migrations: { 2: ({ db }) => db.archive.set("tea", tea) },
+    migrations: { 2: { from: {}, step: ({ db }) => db.archive.set("tea", tea) } },
   });
   expect(await run((await restart(1, migrated)).queries.archived())).toEqual(tea);
 });
@@ -279,9 +279,12 @@ it("lets a migration repair a row that other code wrote", async () => {
     tables: { cart: table(item) },
     queries: { get: ({ db }) => db.cart.get("tea") },
     migrations: {
-      2({ db }) {
-        const { color: _, ...rest } = Object(db.cart.get("tea"));
-        db.cart.set("tea", { ...rest, sku: "TEA", count: 9 });
+      2: {
+        from: { cart: table<object>() },
+        step({ db }) {
+          const { color: _, ...rest } = Object(db.cart.get("tea"));
+          db.cart.set("tea", { ...rest, sku: "TEA", count: 9 });
+        },
       },
     },
   });

@@ -143,7 +143,8 @@ describe("a new default", () => {
     const { run, restart, elect } = await start(createRows(1));
     const migrate = ({ db }: { db: { users: Map<number, Row> } }) =>
       void db.users.set(0, { name: "a", role: db.users.get(0)?.role ?? "founder" });
-    const next = define(table(withRole), 2, { version: 2, migrations: { 2: migrate } });
+    const migrations = { 2: { from: { users: table(withRole) }, step: migrate } };
+    const next = define(table(withRole), 2, { version: 2, migrations });
     for (const id of [1, 2, 3]) await restart(id, next);
     expect(await run((await elect()).queries.get(0))).toMatchObject({ role: "user" });
   });

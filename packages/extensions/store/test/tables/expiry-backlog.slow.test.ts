@@ -39,7 +39,7 @@ async function startFilled() {
 const countRows = ({ db }: CommandContext) => void db.notes?.set("early", db.rows?.count());
 
 it.each([
-  ["a migration", { version: 2, migrations: { 2: countRows } }],
+  ["a migration", { version: 2, migrations: { 2: { from: store.tables, step: countRows } } }],
   ["onElected", { onElected: countRows }],
 ])("deletes a backlog that %s scans", { timeout: 180_000 }, async (_, changes) => {
   const { run, leader, powerCycle } = await startFilled();

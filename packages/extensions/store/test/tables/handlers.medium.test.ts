@@ -122,22 +122,25 @@ describe("a table with a schema", () => {
     expect(await run(queries.find("ada"))).toEqual({ key: "a", value: { email: "ada" } });
   });
 
-  it("checks only the last of several migrations", async () => {
+  it("checks a migration's writes by the next declaration", async () => {
     const first = defineStore({ name: "users", tables: { users: table<object>() } });
     const { restart, elect } = await startCluster(first);
     const written: string[] = [];
     const write =
       (name: string) =>
-      ({ db }: CommandContext<{ users: typeof users }>) => {
+      ({ db }: { db: { users: { set(key: string, row: never): void } } }) => {
         try {
           db.users.set("a", { name } as never);
           written.push(name);
         } catch {
-          db.users.set("a", { email: name });
+          db.users.set("a", { email: name } as never);
         }
       };
-    const migrations = { 2: write("second"), 3: write("third") };
-    const third = defineStore({ name: "users", version: 3, tables, migrations });
+    const migrations = {
+      2: { from: {}, step: write("second") },
+      3: { from: first.tables, step: write("third") },
+    };
+    const third = defineStore({ name: "users", version: 3, tables, migrations } as never);
     for (const id of [1, 2, 3]) await restart(id, third);
     await elect();
     expect([...new Set(written)]).toEqual(["second"]);

@@ -272,7 +272,7 @@ describe("a deploy", () => {
     await powerCycle([1, 2, 3], 0, {
       ...defineDirectory(byBoth),
       version: 2,
-      migrations: { 2: migrate },
+      migrations: { 2: { from: { people: byBoth }, step: migrate } },
     });
     expect(await run(leader().queries.withEmail("999@x"))).toBe(999);
   });
@@ -288,8 +288,11 @@ describe("a deploy", () => {
       },
       queries: { inCity: ({ db }, city: string) => db.people.by.city.keys({ prefix: [city] }) },
       migrations: {
-        2({ db }) {
-          for (const key of db.people.keys()) db.people.set(key, { email: [], city: "new" });
+        2: {
+          from: { people: byBoth },
+          step({ db }) {
+            for (const key of db.people.keys()) db.people.set(key, { email: [], city: "new" });
+          },
         },
       },
     });

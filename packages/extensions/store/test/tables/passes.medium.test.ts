@@ -88,7 +88,7 @@ describe("a new release", () => {
     const create = () => z.object({ name: z.string().min(1), role: z.string().default("user") });
     const { deploy, passes } = await start(20, () => ({ name: "a" }), create());
     await deploy(create(), 2);
-    await deploy(create(), 3, { version: 2, migrations: { 2: () => undefined } });
+    await deploy(create(), 3, { version: 2, migrations: { 2: { from: {}, rows: {} } } });
     expect(passes).toEqual([]);
   });
 

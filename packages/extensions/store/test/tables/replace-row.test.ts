@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { readExpiry } from "../../src/data/encoding/expiry.ts";
 import type { MigrationHooks, TableBinding } from "../../src/data/tables/row-range.ts";
 import { Overlay } from "../../src/execution/executor/overlay.ts";
 import { Transaction } from "../../src/execution/executor/transaction.ts";
@@ -55,8 +56,8 @@ describe("set without ttlMs", () => {
   it("keeps the expiry in a migration", () => {
     const migration: MigrationHooks = {
       read: () => undefined,
-      write: (_rowKey, value, write) => write(value),
-      recordLookup: () => undefined,
+      write: (_rowKey, _value, write) => write(),
+      getExpiry: (_table, stored) => readExpiry(stored).at,
     };
     const { rows } = open(500, 0, { ...table({ ttlMs: 900 }), migration });
     rows.set("a", 1);
@@ -67,7 +68,7 @@ describe("set without ttlMs", () => {
     const tables = { t: table() };
     const row = { table: "t", key: "a", value: 1 };
     const [edited, imported] = [open(500, 0), open(500, 0)];
-    editRows(edited.tx, tables, [row]);
+    editRows(edited.tx, () => tables, [row]);
     const batch = { rows: [row], ifExists: "replace", validation: "none" } as const;
     importRow(imported.tx, { tables, version: 1 }, batch, row);
     for (const { rows } of [edited, imported]) expect(rows.getExpiry("a")).toBe(Infinity);

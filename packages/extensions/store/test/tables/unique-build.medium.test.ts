@@ -46,7 +46,14 @@ const define = (release: number) =>
       },
     },
     migrations:
-      release < 2 ? {} : { 2: ({ db }) => void db.people.update(280, { email: "moved" }) },
+      release < 2
+        ? {}
+        : {
+            2: {
+              from: { people: plain },
+              step: ({ db }) => void db.people.update(280, { email: "moved" }),
+            },
+          },
     onElected: ({ db }) => void db.people.update(281, { email: `r${release}` }),
   });
 

@@ -37,12 +37,21 @@ const editRules = {
   skipSchema: boolean,
 };
 
-/** Implements `AdminClient.edit`. The caller rolls back if it throws. */
-export function editRows(tx: Transaction, tables: Tables, edits: readonly RowEdit[]): number {
+/**
+ * Implements `AdminClient.edit`. The caller rolls back if it throws.
+ * @param getTables - Returns the declarations that apply to an edit.
+ */
+export function editRows(
+  tx: Transaction,
+  getTables: (edit: RowEdit) => OperatorTables,
+  edits: readonly RowEdit[],
+): number {
   validateList(edits);
   const { writeCount } = tx;
   for (const [position, edit] of edits.entries()) {
     try {
+      validateOptions(edit);
+      const tables = getTables(edit);
       validateEdit(tx, tables, edit);
       const { table, key, expected } = edit;
       const value = expected && tx.table<unknown, Key>(table).get(key);
@@ -81,10 +90,14 @@ export function validateList(edits: unknown): void {
     );
 }
 
-/** The rows of a table that the code no longer defines can only be deleted. */
-export function validateEdit(tx: Transaction, tables: OperatorTables, edit: RowEdit): void {
+function validateOptions(edit: RowEdit): void {
   const error = findOptionsError("edit()", edit ?? null, editRules);
   if (error !== null) throw createInputError(error.message);
+}
+
+/** The rows of a table that the code no longer defines can only be deleted. */
+export function validateEdit(tx: Transaction, tables: OperatorTables, edit: RowEdit): void {
+  validateOptions(edit);
   const { table, value } = edit;
   if (table?.[0] === "$")
     throw createInputError(`${shorten(table)} is a system table, which is read-only.`);

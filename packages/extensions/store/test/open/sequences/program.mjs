@@ -14,10 +14,11 @@ function record(type, fields) {
 
 const migrations = {};
 for (let target = 2; target <= version; target++) {
-  migrations[target] = () => {
+  const step = () => {
     record("migration");
     if (target === brokenVersion) throw new Error("This migration is broken.");
   };
+  migrations[target] = { from: {}, step };
 }
 
 const definition = defineStore({
