@@ -179,9 +179,9 @@ export const coreValues: Format = defineConversation(async (world, tap) => {
   await createNode(getNodeOptions(1, 1), dependencies).start();
   const client = connect(world, tap);
 
-  // A client of 0.1.0 asks for the version before it sends such a value.
-  await client.call(versionMethod, 3);
   assertSame(await mirror.client(client).echo(newValues), newValues);
+  // A client of 0.1.0 asks for the version when it sends such a value.
+  await client.call(versionMethod, 3);
   // The reference depends on a random key, so no later call may contain it.
   assert.match(await client.files.upload(encodeText("content")), /^octopii-file-[\da-f]{64}$/);
   assert.deepEqual(await client.purgeUploads(), { deletedCount: 0, youngCount: 1 });
