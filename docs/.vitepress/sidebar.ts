@@ -27,7 +27,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
   {
     text: "Build",
     items: linkTo(
-      ...listFolder("build", "state-machine", "change-your-code", "hand-written"),
+      ...listFolder("build", "state-machine", "change-your-code", "migrations", "hand-written"),
       "migrate-from-rust",
     ),
   },

@@ -1,4 +1,4 @@
-// The checks of a migration's result. A migration cannot be undone, so they run before it is logged.
+// The checks of a migration's result. They run before it is logged, which cannot be undone.
 import { isObject } from "@octopii/common";
 import { absent, type Delta, forEachChild, getChild, isCollection } from "@octopii/typed-state";
 import { describeKind, isRecord } from "./state-fields.ts";
@@ -49,8 +49,8 @@ export function listCarriedFields(
 }
 
 /**
- * Checks the fields of the next declaration. One that the state did not have may be missing, because
- * a later release may have added it. One that a command has cleared may stay so.
+ * Checks the fields of the next declaration. One that the state did not have may be missing,
+ * because a later release may have added it. One that a command has cleared may stay so.
  * @param initial - The initial state of the next declaration.
  * @throws {TypeError} if a field is dropped, undefined, or another kind of object.
  */

@@ -67,9 +67,9 @@ type Increment<Text extends string> = Text extends `${infer Tens}9`
 type ExpectedState<Result, From, To> = Result extends object ? Expected<Result, From, To> : Result;
 
 /**
- * An object may lack fields of `To`, because later releases add fields. A node therefore cannot tell
- * such a field from the forgotten or misspelled target of a rename. The compiler refuses the doubt
- * instead: an incomplete object must keep each field of `From`, and have no undeclared one.
+ * An object may lack fields of `To`, because later releases add fields. A node cannot distinguish
+ * such a field from the forgotten or misspelled target of a rename, so this type rules those out:
+ * an incomplete object must keep each field of `From`, and have no undeclared one.
  */
 type Expected<Result, From, To> = [Result] extends [Widened<To>]
   ? Result
