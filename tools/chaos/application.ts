@@ -5,11 +5,7 @@ import {
   topic,
   withCron,
 } from "../../packages/extensions/coordination/src/index.ts";
-import {
-  type CommandContext,
-  defineStore,
-  table,
-} from "../../packages/extensions/store/src/index.ts";
+import { defineStore, type Table, table } from "../../packages/extensions/store/src/index.ts";
 
 /** The number of rows that each migration converts. */
 export const migratedRows = 200;
@@ -34,7 +30,10 @@ const tables = {
 };
 
 /** Converts 20 rows, so that a fault can interrupt the migration between two steps. */
-function migrate({ db }: CommandContext<typeof tables>, from = 0): number | undefined {
+function migrate(
+  { db }: { db: { migrated: Pick<Table<number, number>, "get" | "set"> } },
+  from = 0,
+): number | undefined {
   const end = from + 20;
   for (let row = from; row < end; row++) db.migrated.set(row, (db.migrated.get(row) ?? 0) + 1);
   return end < migratedRows ? end : undefined;
@@ -46,7 +45,9 @@ export function defineApplication(version: number) {
   const store = defineStore({
     name: "chaos",
     version,
-    migrations: Object.fromEntries(versions.map((to) => [to, migrate])),
+    migrations: Object.fromEntries(
+      versions.map((to) => [to, { from: { migrated: tables.migrated }, step: migrate }]),
+    ),
     include: [coordination(), messages],
     tables,
     commands: {

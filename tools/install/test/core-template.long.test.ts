@@ -17,10 +17,12 @@ const patiently = { timeout: 120_000 };
 const edits = [
   [
     "version: 1,",
-    `version: 2, migrations: { 2(state: { byKey: Map<string, { devices: Map<string, unknown> }> }) {
+    `version: 2, migrations: { 2: { from: {
+      byKey: new Map<string, { devices: Map<string, unknown> }>(), keyByCustomer: new Map(),
+    }, run(state) {
       for (const { devices } of state.byKey.values())
         for (const [name, activatedAt] of devices) devices.set(name, { activatedAt });
-    } },`,
+    } } },`,
   ],
   [
     "if (!devices.has(device)",

@@ -290,7 +290,7 @@ describe("create-app", () => {
     expect(await runCheck()).toBe(1);
     dev.child.stdin.write("deploy\n");
     await dev.waitFor(/HARM migration.*No node was restarted/s);
-    change("version: 2, migrations: { 2: () => undefined }");
+    change("version: 2, migrations: { 2: { from: {}, rows: {} } }");
     expect(await runCheck()).toBe(0);
     expect(dev.output.match(/listening/g)).toHaveLength(1);
     dev.child.stdin.write("deploy\n");

@@ -93,6 +93,9 @@ it.each([
       "deploy: faulty migration",
       "deploy: default seen after a skipped release",
       "deploy: older caller served",
+      "deploy: crash while preparing rows",
+      "deploy: failover while preparing rows",
+      "deploy: failover while converting rows",
     ],
   ],
   [

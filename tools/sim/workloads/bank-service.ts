@@ -78,7 +78,7 @@ const defineBank = (
       ...tables,
       ...((build > 0 ? { unused: table() } : {}) as object),
     },
-    migrations: version === 1 ? {} : { 2: migrate },
+    migrations: version === 1 ? {} : { 2: { from: { accounts: tables.accounts }, step: migrate } },
     commands: {
       write: ({ db, now, random, reject, schedule, cancel, enqueue }, write: Write) => {
         const { number, key, value } = write;
@@ -133,7 +133,7 @@ const defineBank = (
 
 /** Upgrades one account in each step, so that faults interrupt the migration. */
 function migrate(
-  { db }: { readonly db: { readonly accounts: Table<Account, number> } },
+  { db }: { readonly db: { readonly accounts: Pick<Table<Account, number>, "page" | "set"> } },
   cursor: number | undefined,
 ): number | undefined {
   sometimes("migration step");

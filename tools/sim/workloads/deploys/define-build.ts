@@ -12,10 +12,13 @@ import {
   table,
 } from "../../../../packages/extensions/store/src/index.ts";
 import { getErrorCode, objectOrEmpty } from "../../../../packages/internal/common/src/index.ts";
+import type { StandardSchema } from "../../../../packages/rpc/src/index.ts";
 import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.ts";
+import { type ArchiveRow, convertArchiveRow, fillArchive, oldArchive } from "./archive.ts";
 import type { Build, InputKind, TableName } from "./generate-deploys.ts";
 import { findLostField, getTtl, type Input, type ModelRow, type Order } from "./model.ts";
 import {
+  createDefaultsSchema,
   createField,
   createSchema,
   createValue,
@@ -25,7 +28,6 @@ import {
   getRowShape,
   pickKnown,
   repair,
-  withoutDefaults,
 } from "./schemas.ts";
 
 /** A write to one row. The code that runs it decides what the choices select. */
@@ -70,6 +72,7 @@ const modelTables = {
   completions: table<true, number>(),
   /** A message by oracle. A handler cannot throw it, because its run may be discarded. */
   violations: table<string>(),
+  archive: table<ArchiveRow, number>(),
 };
 
 type Context = CommandContext<typeof modelTables>;
@@ -148,6 +151,7 @@ function write(context: Context, input: Write, build: Build): void {
   if (callerVersion < build.minCallerVersion || callerVersion > build.version)
     db.violations.set("update", `version ${build.version} served a caller of ${callerVersion}`);
   if (callerVersion < build.version) sometimes("deploy: older caller served");
+  fillArchive(db.archive, build);
   recordExpired(context, build);
   db.counters.set("operation", number);
   db.counters.set("writes", (db.counters.get("writes") ?? 0) + 1);
@@ -190,35 +194,38 @@ function write(context: Context, input: Write, build: Build): void {
 }
 
 /**
- * Rewrites a few rows, as the guide's migration does. The model keeps their TTLs. Each row must
- * have every default, whether or not the release that added it has run.
+ * Rewrites a few rows. The model keeps their TTLs. Each row must have every default of `from`,
+ * whether or not the release that added it has run.
  */
 function migrate(
   context: Context,
   cursor: [string, string] | undefined,
-  format: number,
+  from: Build,
   build: Build,
 ) {
+  const format = from.version + 1;
   const page = context.db.model.page({ limit: 4, cursor });
   for (const { key, value: row } of page.entries) {
-    const rows = getTable(context, row.table);
+    const rows = row.table in from.tables ? getTable(context, row.table) : undefined;
     const stored = rows?.get(row.key);
     if (stored === undefined) continue;
-    const shape = getRowShape(build);
-    const lacking = findMissingDefault(shape, stored);
+    const lacking = findMissingDefault(getRowShape(from), stored);
     if (lacking !== undefined)
       context.db.violations.set(
         "field",
         `migration ${format} sees no default in ${lacking} of ${row.key}`,
       );
-    if (build.hasSkipped && findMissingDefault(shape, row.value))
+    if (from.hasSkipped && findMissingDefault(getRowShape(from), row.value))
       sometimes("deploy: default seen after a skipped release");
+    const shape = getRowShape(build);
     const kept = (build.isStrict ? pickKnown(shape, stored) : stored) as Fields;
-    const value = repair(shape, { ...kept, format }) as Fields;
+    // The `from` of a later migration accepts any row.
+    const value =
+      format < build.version
+        ? { ...stored, format }
+        : (repair(shape, { ...kept, format }) as Fields);
     rows?.set(row.key, value);
-    // Only the last migration stores the defaults that it was given.
-    const written = format === build.version ? value : withoutDefaults(value);
-    context.db.model.set(key, { ...row, value: written });
+    context.db.model.set(key, { ...row, value });
   }
   if (build.isFaulty && format === build.version) throw new Error("The migration is faulty.");
   return page.cursor;
@@ -245,8 +252,7 @@ function retryDeadLetters({ db, jobs }: Context, build: Build): void {
     if (value.kind === "jobs" && value.name in build.jobs) jobs.retry(value.id);
 }
 
-function defineTables(build: Build) {
-  const schema = createSchema(getRowShape(build), build.isStrict);
+function defineTables(build: Build, schema: StandardSchema<Fields, Fields>) {
   return mapValues(build.tables, (ttlMs, name) => {
     let definition = table<Fields>(schema, ttlMs < Infinity ? { ttlMs } : undefined);
     for (const [index, { fields, isUnique }] of Object.entries(
@@ -257,6 +263,28 @@ function defineTables(build: Build) {
   });
 }
 
+/** A unique index of the old release may have failed on duplicates, so `from` leaves those out. */
+function defineOldTables(from: Build) {
+  const indexes = Object.entries(from.indexes).filter(([, { isUnique }]) => !isUnique);
+  const loosened = { ...from, indexes: Object.fromEntries(indexes) };
+  return defineTables(loosened, createDefaultsSchema(getRowShape(from)));
+}
+
+function defineMigration({ from, kind }: Build["migrations"][number], build: Build): object {
+  const version = from.version + 1;
+  const tables = defineOldTables(from);
+  // The archive may still be empty, and a faulty converter would then pass.
+  if (kind === "step" || (build.isFaulty && version === build.version))
+    return {
+      from: { ...tables, model: modelTables.model },
+      step: (context: Context, cursor: never) => migrate(context, cursor, from, build),
+    };
+  return {
+    from: { ...tables, archive: oldArchive },
+    rows: { archive: (row: ArchiveRow) => convertArchiveRow(row, version) },
+  };
+}
+
 const mapValues = <From, To>(record: Record<string, From>, map: (from: From, name: string) => To) =>
   Object.fromEntries(Object.entries(record).map(([name, value]) => [name, map(value, name)]));
 
@@ -264,14 +292,17 @@ const mapValues = <From, To>(record: Record<string, From>, map: (from: From, nam
 export function defineBuild(build: Build, runJob: JobHandler): Code {
   const toSchema = (kind: InputKind) => createSchema(getInputShape(kind), build.isStrict);
   const countWrites = ({ db }: QueryContext<typeof modelTables>) => db.counters.get("writes") ?? 0;
-  const versions = Array.from({ length: build.version - 1 }, (_, index) => index + 2);
   const options = {
     name: "deploys",
     version: build.version,
     minCallerVersion: build.minCallerVersion,
     release: build.hasRelease ? build.number + 1 : 0,
     include: [coordination()],
-    tables: { ...modelTables, ...defineTables(build), [getMarker(build)]: table() },
+    tables: {
+      ...modelTables,
+      ...defineTables(build, createSchema(getRowShape(build), build.isStrict)),
+      [getMarker(build)]: table(),
+    },
     commands: {
       write: (context: Context, input: Write) => write(context, input, build),
       order: (context: Context, input: Request) => order(context, input, build),
@@ -286,10 +317,7 @@ export function defineBuild(build: Build, runJob: JobHandler): Code {
       run: runJob,
     })),
     migrations: Object.fromEntries(
-      versions.map((to) => [
-        to,
-        (context: Context, cursor: never) => migrate(context, cursor, to, build),
-      ]),
+      build.migrations.map((one, at) => [at + 2, defineMigration(one, build)]),
     ),
   };
   return { ...(defineStore as (options: object) => StoreDefinition)(options), build };

@@ -113,7 +113,12 @@ export class DeployChecker {
 }
 
 function checkDeclared(rows: EngineReader, declared: readonly Code[]): void {
-  const extra = readIndexes(rows).find((index) => !isDeclared(index, declared));
+  // Before a migration starts, the leader builds the indexes of its `from`.
+  const withOld = declared.flatMap((code) => [
+    code,
+    ...Object.values(code.migrations).map(({ from }) => ({ ...code, tables: from })),
+  ]);
+  const extra = readIndexes(rows).find((index) => !isDeclared(index, withOld));
   if (extra !== undefined)
     throw new OracleViolation("index", `${describeIndex(extra)} exists, but no member declares it`);
 }

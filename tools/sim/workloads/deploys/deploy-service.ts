@@ -22,6 +22,7 @@ import {
 } from "../../../../packages/testkit/simulator/src/store/store-service.ts";
 import { readRows } from "../../../../packages/testkit/simulator/src/store/stored-rows.ts";
 import { createRandom } from "../../../../packages/testkit/testing/src/index.ts";
+import { ArchiveChecker, maxEntryBytes } from "./archive.ts";
 import { type Code, defineBuild, type Request, type Write } from "./define-build.ts";
 import { DeployChecker, findPendingOrder } from "./deploy-checker.ts";
 import { generateDeploys } from "./generate-deploys.ts";
@@ -110,6 +111,7 @@ export function deployService(plan: ClusterPlan, seed: number): SimulatedService
   const rollout = new Rollout(codes[0] as Code, stages);
   const runner = new JobRunner(plan.faults.length === 0 && plan.lossPerMillion === 0);
   const [checker, live] = [new DeployChecker(codes), new LiveFollower()];
+  const archive = new ArchiveChecker(createRandom(`${seed}/crashes`), plan.faults.length > 0);
   let startedOperations = 0;
   let storedVersion = 0;
   /** The nodes that last started with a faulty migration as the next one to run. */
@@ -118,6 +120,7 @@ export function deployService(plan: ClusterPlan, seed: number): SimulatedService
   return createStoreService<Code, Operation, null>({
     definition: rollout.completed,
     rollout,
+    maxEntryBytes,
     workerProcesses: workerId === null ? 1 : 0,
     createNodeParts: (_, { scheduler }, id) => {
       const { isFaulty, version } = rollout.getCode(id).build;
@@ -151,9 +154,13 @@ export function deployService(plan: ClusterPlan, seed: number): SimulatedService
       else await Reflect.get(store.commands, command)(input);
       return null;
     },
-    checkEntry: (rows) => {
+    checkState: (_db, rows, crash) => archive.maybeCrash(rows, crash),
+    checkEntry: (rows, writer, term) => {
       runner.check();
-      storedVersion = readSchema(rows)?.version ?? 0;
+      const schema = readSchema(rows);
+      storedVersion = schema?.version ?? 0;
+      const isServing = writer.version === storedVersion && schema?.cursor === undefined;
+      archive.check(rows, term, isServing ? writer.build : undefined);
       checker.check(rows, startedOperations);
     },
     findUnfinished: (_db, node, rows) =>

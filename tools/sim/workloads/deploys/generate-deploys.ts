@@ -17,6 +17,8 @@ export interface Build {
   readonly number: number;
   readonly version: number;
   readonly minCallerVersion: number;
+  /** Those to version 2 and up. `from` is the last release before each, even a skipped one. */
+  readonly migrations: readonly { readonly from: Build; readonly kind: "step" | "rows" }[];
   /** Whether the first step of its last migration throws, after it has written rows. */
   readonly isFaulty?: boolean;
   /** Whether it has the edits of an earlier release that no node has run. */
@@ -110,7 +112,7 @@ function editDefaults({ fields, indexes }: Build, random: SeededRandom): Partial
 
 function drawFirstBuild(random: SeededRandom): Build {
   let build: Build = {
-    ...{ number: 0, version: 1, minCallerVersion: 1, permits: 2 },
+    ...{ number: 0, version: 1, minCallerVersion: 1, migrations: [], permits: 2 },
     hasRelease: random.chance(1, 2),
     isStrict: random.chance(1, 2),
     fields: { color: "optional", "lines.sku": "optional" },
@@ -124,16 +126,23 @@ function drawFirstBuild(random: SeededRandom): Build {
   return build;
 }
 
-function addMigration(build: Build, servesOldCallers: boolean): Build {
+function addMigration(
+  build: Build,
+  from: Build,
+  random: SeededRandom,
+  servesOldCallers: boolean,
+): Build {
   const version = build.version + 1;
-  return { ...build, version, minCallerVersion: servesOldCallers ? build.version : version };
+  const migrations = [...build.migrations, { from, kind: random.pick(["step", "rows"] as const) }];
+  const minCallerVersion = servesOldCallers ? build.version : version;
+  return { ...build, version, minCallerVersion, migrations };
 }
 
 /** Applies the edits of a release that is never deployed: new defaults, and perhaps a migration. */
 function skipRelease(build: Build, random: SeededRandom): Build {
   const fields = { ...build.fields, [random.pick(fieldPaths)]: "default" as const };
   const edited = { ...build, ...editDefaults({ ...build, fields }, random) };
-  return random.chance(1, 3) ? addMigration(edited, false) : edited;
+  return random.chance(1, 3) ? addMigration(edited, edited, random, false) : edited;
 }
 
 /**
@@ -145,6 +154,7 @@ export function generateDeploys(random: SeededRandom, fixedVoters: number): Depl
   const faults = random.fork("faulty migrations");
   const defaults = random.fork("defaults");
   const skips = random.fork("skipped releases");
+  const conversions = random.fork("kinds of migrations");
   const builds = [running];
   const stages: Stage<Build>[] = [];
   const steps: Deploys["steps"][number][] = [];
@@ -155,10 +165,11 @@ export function generateDeploys(random: SeededRandom, fixedVoters: number): Depl
     const hasSkipped = skips.chance(1, 3);
     let next: Build = { ...running, number: builds.length, hasSkipped };
     if (hasSkipped) next = skipRelease(next, skips);
+    const from = next;
     for (const name of names) next = { ...next, ...edits[name]?.(next, random) };
     if (defaults.chance(1, 2)) next = { ...next, ...editDefaults(next, defaults) };
     if (random.chance(1, 4) || (hasSkipped && skips.chance(1, 2)))
-      next = addMigration(next, random.chance(1, 2));
+      next = addMigration(next, from, conversions, random.chance(1, 2));
     const hasMigration = next.version > running.version;
     const strategy = random.pick(listStrategies(hasMigration));
     // A trial runs only the first of two migrations, so it would not find a fault in the second.
@@ -177,7 +188,7 @@ export function generateDeploys(random: SeededRandom, fixedVoters: number): Depl
   }
   const ending = fixedVoters >= 3 ? random.pick(["stalled", "oneWorker", "plain"]) : "plain";
   if (ending === "stalled") {
-    const code = addMigration({ ...running, number: builds.length }, true);
+    const code = addMigration({ ...running, number: builds.length }, running, conversions, true);
     builds.push(code);
     stages.push({ code, nodes: "allButOne" });
     steps.push({ strategy: "stalled", edits: ["migration"] });

@@ -46,6 +46,29 @@ export function createSchema(shape: Shape, isStrict: boolean): StandardSchema<Fi
   return { ...properties, "~standard": { version: 1, validate } };
 }
 
+/**
+ * Creates a schema that adds the defaults of `shape`, and accepts any row. The store keeps the rows
+ * that an edited schema rejects, so the `from` of a generated migration must be this loose.
+ */
+export function createDefaultsSchema(shape: Shape): StandardSchema<Fields, Fields> {
+  let generated = 0;
+  const fill = (field: Shape[string], input: unknown): unknown => {
+    if (field === "default") return input ?? "<default>";
+    if (field === "generated") return input ?? `f${generated++}`;
+    if (typeof field === "string") return input;
+    if (Array.isArray(field)) return (input as unknown[]).map((item) => fill(field[0], item));
+    const output = { ...(input as Fields) };
+    for (const [name, child] of Object.entries(field)) {
+      const value = fill(child, output[name]);
+      if (value !== undefined) output[name] = value;
+    }
+    return output;
+  };
+  const validate = (input: unknown) => ({ value: fill(shape, input) as Fields });
+  const properties = { shape };
+  return { ...properties, "~standard": { version: 1, validate } };
+}
+
 function parse(
   shape: Shape[string],
   input: unknown,
@@ -84,10 +107,6 @@ export function findMissingDefault(shape: Shape, value: Fields): string | undefi
     return (child as Fields[]).some((item) => findMissingDefault(field[0], item));
   });
 }
-
-/** Copies a value without its constant defaults. */
-export const withoutDefaults = (value: Fields): Fields =>
-  JSON.parse(JSON.stringify(value, (_name, field) => (field === "<default>" ? undefined : field)));
 
 /** Copies the fields that `shape` knows, as a handler does that builds a row field by field. */
 export function pickKnown(shape: Shape[string], value: unknown): unknown {

@@ -64,16 +64,12 @@ const createLedger = (version: number): Ledger => ({
   collections: createCollections(),
 });
 
-/** No release before the migration has `factor`, so every deploy must first add it from `from`. */
-const declareMigration = (
-  version: number,
-  isFaulty: boolean,
-): Migration<Ledger & { factor: number }> => ({
-  from: { ...createLedger(version - 1), factor: 10 },
+/** No deployed release has the factor, so each migration depends on its `from`. */
+const declareMigration = (version: number, isFaulty: boolean): Migration<Ledger> => ({
+  from: { ...createLedger(version - 1), [`factor${version}`]: 10 },
   run(state) {
-    state.total *= state.factor;
+    state.total *= Reflect.get(state, `factor${version}`);
     state.version = version;
-    Reflect.deleteProperty(state, "factor");
     if (!isFaulty) return;
     sometimes("typed: migration failed");
     throw new Error("This migration is faulty.");

@@ -78,7 +78,7 @@ export interface StoreScenario<D extends StoreDefinition, Input, Output> {
    * Called once for each entry, in the order of the log, on the first replica that applies it.
    * @param writer - The code of the leader that wrote the entry.
    */
-  checkEntry?(rows: EngineReader, writer: D): void;
+  checkEntry?(rows: EngineReader, writer: D, term: number): void;
   /** Called for each member, after the cluster has converged. */
   checkFinalState?(db: TablesOf<D>, rows: EngineReader): void;
   /** See {@link SimulatedService.findUnfinished}. */
@@ -133,7 +133,7 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
       const { db, engine, rows, crash } = find(machine);
       try {
         scenario.checkState?.(db, engine, crash);
-        if (index > checkedIndex) scenario.checkEntry?.(engine, leaders.get(term) as D);
+        if (index > checkedIndex) scenario.checkEntry?.(engine, leaders.get(term) as D, term);
         checkedIndex = Math.max(checkedIndex, index);
       } catch (error) {
         if (!(error instanceof OracleViolation)) throw error;
