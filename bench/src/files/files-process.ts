@@ -62,9 +62,20 @@ serveProbes(Number(port), {
   },
   async serveHttp() {
     const { sendResponse, toFileResponse } = await importHttp(checkout);
+    const type = "image/png";
+    // Release 0.1.0 serves named files without the option `prefix`, and refuses that.
+    const options = await toFileResponse(
+      files,
+      "-",
+      { method: "HEAD", headers: {} },
+      { prefix: "" },
+    ).then(
+      () => ({ type, prefix: "" }),
+      () => ({ type }),
+    );
     return listenOnLoopback((request, response) => {
       const name = request.url?.slice(1) ?? "";
-      void sendResponse(response, toFileResponse(files, name, request, { type: "image/png" }));
+      void sendResponse(response, toFileResponse(files, name, request, options));
     });
   },
 } satisfies NodeProbes);

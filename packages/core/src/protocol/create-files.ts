@@ -146,6 +146,8 @@ async function openStream(
       },
       destroy(error, callback) {
         stopListening();
+        // An abort creates an error with a stack, which is a large part of a small file's cost.
+        if (this.readableEnded) return callback(error);
         stop.abort();
         const finish = (): void => callback(error);
         messages.return().then(finish, finish);

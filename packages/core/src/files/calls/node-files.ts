@@ -93,6 +93,9 @@ export class NodeFiles implements FileBackend {
       if (file === undefined || file.id !== (id ?? file.id))
         throw createNotFoundError(name, request.id !== undefined);
       const range = { start, end: Math.min(last + 1, file.size), signal };
+      const cached = this.#parts.files.reader.cache.read(file.id, start, range.end);
+      if (cached !== undefined)
+        return { file, chunks: null, first: cached.length > 0 ? [cached] : [] };
       return this.#beginRead(file, range, attempts.limits).catch(async (error: unknown) => {
         if (!isCoreError(error, "OCTOPII_CORE_FILE_LOST")) throw error;
         const current = (await this.#catchUp({ name }, limits)).find(name);
@@ -104,12 +107,12 @@ export class NodeFiles implements FileBackend {
       yield file;
       // A paused stream must not keep the first chunk besides its current one.
       if (first.length > 0) yield first.pop() as Uint8Array;
-      yield* chunks;
+      if (chunks !== null) yield* chunks;
     } catch (error) {
       // The caller resumes, and thereby learns whether the file is lost or was deleted.
       throw isCoreError(error, "OCTOPII_CORE_FILE_LOST") ? createChangedError(error) : error;
     } finally {
-      await chunks.return();
+      if (chunks !== null) await chunks.return();
     }
   }
 
@@ -135,6 +138,7 @@ export class NodeFiles implements FileBackend {
       });
       reads.set(chunks, stop);
       const { done, value } = await chunks.next();
+      if (!done) files.reader.cache.offer(file.id, value);
       return { file, chunks, first: done ? [] : [value] };
     };
     const isInTime = (work: Promise<unknown>): Promise<boolean> =>

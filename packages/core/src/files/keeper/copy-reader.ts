@@ -7,10 +7,11 @@ import { toCallerError } from "../../protocol/error-mapping.ts";
 import type { FileContent } from "../../protocol/file-entry.ts";
 import { type CopyRequest, copyMethod, type WantedFile } from "../../protocol/file-methods.ts";
 import { CoreError, isCoreError } from "../../types/errors.ts";
-import { blockBytes } from "../disk/blocks.ts";
+import { blockBytes, pieceBytes } from "../disk/blocks.ts";
 import type { CopyStore } from "../disk/copy-store.ts";
 import type { FilesHost } from "../files-host.ts";
 import type { CopyCleaner } from "./copy-cleaner.ts";
+import { FileCache } from "./file-cache.ts";
 
 interface ReadOptions {
   readonly start?: number;
@@ -55,6 +56,8 @@ type Bytes = AsyncGenerator<Uint8Array, void, void>;
 
 /** Reads verified bytes from this node's copies and from those of the other members. */
 export class CopyReader {
+  /** Only downloads use it. The scrub, the backup and other members must find a damaged copy. */
+  readonly cache: FileCache;
   readonly #host: FilesHost;
   readonly #owner: CopyReaderOwner;
   readonly #limits: ReturnType<typeof resolveShippingLaneOptions>;
@@ -62,6 +65,7 @@ export class CopyReader {
   constructor(host: FilesHost, owner: CopyReaderOwner) {
     this.#host = host;
     this.#owner = owner;
+    this.cache = new FileCache(host.group.stateMachine.files);
     this.#limits = resolveShippingLaneOptions(host.config.shippingLane);
   }
 
@@ -137,7 +141,8 @@ export class CopyReader {
     try {
       closed.throwIfAborted();
       const { first, fast } = isBulk ? bulkPieces : downloadPieces;
-      let pieces = first;
+      // One read of a whole copy needs no table of CRCs.
+      let pieces = file.size <= fast * pieceBytes ? fast : first;
       let blockStartedAt = clock.now();
       let takenBytes = 0;
       for await (const chunk of copies.read(file, start, end, () => pieces)) {

@@ -25,6 +25,18 @@ export function formatEntityTag(file: FileInfo, content: ContentHeaders): string
   return `"${file.checksum}-${hash("sha256", JSON.stringify(content), "hex").slice(0, 16)}"`;
 }
 
+const planHeaders = [
+  "if-match",
+  "if-unmodified-since",
+  "if-none-match",
+  "if-modified-since",
+  "range",
+];
+
+/** Whether {@link planResponse} returns 200 for every version of the file. */
+export const wantsWholeFile = (readHeader: ReadHeader): boolean =>
+  planHeaders.every((name) => readHeader(name) === undefined);
+
 /**
  * Evaluates a request's conditions and range, in the order of RFC 9110, section 13.2.2.
  * @param mayUseRange - If false, the `Range` header is ignored.

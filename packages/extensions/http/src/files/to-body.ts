@@ -2,6 +2,21 @@ import type { Readable } from "node:stream";
 import { onAbort } from "@octopii/common";
 import { backgroundScheduler } from "@octopii/system";
 
+/** Reads a small file into a body. `new Response(bytes)` would copy the bytes twice. */
+export async function readWholeBody(opened: Readable): Promise<ReadableStream<Uint8Array>> {
+  const chunks: Uint8Array[] = [];
+  await new Promise((resolve, reject) => {
+    opened.on("data", (chunk: Uint8Array) => chunks.push(chunk));
+    opened.on("end", resolve).on("error", reject);
+  });
+  return new ReadableStream({
+    start(controller) {
+      for (const chunk of chunks) controller.enqueue(chunk);
+      controller.close();
+    },
+  });
+}
+
 /**
  * Converts an open file to the body of a response, which reads a chunk only on demand.
  *

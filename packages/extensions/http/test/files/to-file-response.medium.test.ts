@@ -78,13 +78,53 @@ describe("a file that changes", () => {
   });
 
   it("fails a late read instead of sending another version", async () => {
-    await put("late", "old");
+    await files.put("late", largeBytes);
     const watched = watchFiles(files);
     const response = await serve(watched, "late", get());
     await expect.poll(watched.countOpen, waitLimit).toBe(0);
     await put("late", "new");
     await expect(response.text()).rejects.toMatchObject({ code: "OCTOPII_HTTP_FILE_REPLACED" });
     expect(watched.countOpen()).toBe(0);
+  });
+});
+
+describe("the leader's confirmation", () => {
+  /** Counts the linearizable calls. The stale ones get what `readStale` returns. */
+  function countConfirmations(readStale: typeof files.open = files.open) {
+    const counted = {
+      count: 0,
+      stat(name: string) {
+        counted.count++;
+        return files.stat(name);
+      },
+      open(...[name, options]: Parameters<typeof files.open>) {
+        if (options?.consistency === "stale") return readStale(name, options);
+        counted.count++;
+        return files.open(name, options);
+      },
+    };
+    return counted;
+  }
+
+  it.for([
+    [200, {}],
+    [200, { "if-none-match": '"other"' }],
+    [206, { range: "bytes=2-4" }],
+    [304, { "if-none-match": "*" }],
+  ] as const)("is needed once for a %i to %o", async ([status, headers]) => {
+    for (const name of ["small", "large"]) {
+      const counted = countConfirmations();
+      const response = await serve(counted, name, get(headers));
+      await response.bytes();
+      expect([response.status, counted.count]).toEqual([status, 1]);
+    }
+  });
+
+  it.for(["older", "absent"])("is repeated if a lagging node's version is %s", async (stale) => {
+    await put("older", "erased text");
+    const counted = countConfirmations((_name, options) => files.open(stale, options));
+    const response = await serve(counted, "small", get({ range: "bytes=2-4" }));
+    expect([await response.text(), counted.count]).toEqual(["234", 2]);
   });
 });
 
@@ -104,10 +144,22 @@ describe("the file's stream", () => {
 
   it("is closed while the body is unread, and opened again by a late read", async () => {
     const watched = watchFiles(files);
-    const response = await serve(watched, "small", get({ range: "bytes=2-4" }));
+    const response = await serve(watched, "large", get({ range: "bytes=2-400000" }));
     await expect.poll(watched.countOpen, waitLimit).toBe(0);
-    expect(await response.text()).toBe("234");
+    expect(largeBytes.subarray(2, 400_001).equals(await response.bytes())).toBe(true);
     expect([watched.streams.length, watched.countOpen()]).toEqual([2, 0]);
+  });
+
+  it("is read before the response if the body is small, so a late read needs no file", async () => {
+    await put("early", "old");
+    const watched = watchFiles(files);
+    const response = await serve(watched, "early", get());
+    await files.delete("early");
+    expect([await response.text(), watched.streams.length, watched.countOpen()]).toEqual([
+      "old",
+      1,
+      0,
+    ]);
   });
 
   it.for(["cancel", "abort"])("is closed by a %s at any moment", async (how) => {
