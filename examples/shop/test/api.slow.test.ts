@@ -39,8 +39,16 @@ test("places an order once, although each node receives it, and ships it", async
 test("refuses an order that is invalid or exceeds the stock, and changes nothing", async () => {
   const { products } = await readPage(shop.url);
   const order = (fields: object, key?: string) => read(postOrder(shop.url, fields, key));
-  expect(await order({ product: "cocoa", quantity: 4 })).toEqual({ status: 409, code: "SOLD_OUT" });
-  expect(await order({ product: "gin" })).toEqual({ status: 404, code: "NO_SUCH_PRODUCT" });
+  expect(await order({ product: "cocoa", quantity: 4 })).toEqual({
+    status: 409,
+    code: "SOLD_OUT",
+    message: "The stock is too low.",
+  });
+  expect(await order({ product: "gin" })).toEqual({
+    status: 404,
+    code: "NO_SUCH_PRODUCT",
+    message: "No such product.",
+  });
   for (const fields of [{ quantity: -1 }, { quantity: "1" }, { customer: " " }])
     expect(await order(fields)).toMatchObject({ status: 400 });
   expect(await order({}, "")).toMatchObject({

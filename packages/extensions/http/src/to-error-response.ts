@@ -4,6 +4,10 @@ import { toJsonValue } from "./to-json-value.ts";
 
 /** Marks a `Rejection`. Importing `isRejection` would load all of core. */
 const rejectionKey = Symbol.for("octopii.rejection");
+/** Marks a store's rejection whose author gave no message. */
+const defaultMessageKey = Symbol.for("octopii.defaultMessage");
+/** The rejections that a store creates itself. Their messages are for the programmer. */
+const storeRejectionCodes: readonly unknown[] = ["KEY_EXISTS", "UNIQUE_VIOLATION"];
 
 const errorStatuses: ReadonlyMap<unknown, number> = new Map([
   ["OCTOPII_INVALID_ARGUMENT", 400],
@@ -30,9 +34,9 @@ const errorStatuses: ReadonlyMap<unknown, number> = new Map([
 /**
  * Converts the error of a request that called a store or a state machine to a JSON response:
  *
- * - A rejection has `{ code, data }` and the status 409. `data.retryAfterMs` sets `Retry-After`.
- *   The data of `UNIQUE_VIOLATION` has only the `table` and the `index`. A bigint becomes a
- *   string, and a set, a map or a typed array becomes an array.
+ * - A rejection has `{ code, data }`, the `message` that the application gave it, and the status
+ *   409. `data.retryAfterMs` sets `Retry-After`. The data of `UNIQUE_VIOLATION` has only the
+ *   `table` and the `index`. A bigint becomes a string, and a set, a map or a typed array an array.
  * - Invalid input or JSON has 400 or 413, with a `message`.
  * - A file that does not exist has 404, and one that must not be replaced has 409.
  * - A call that may succeed later or on another node has 503, or 507 if the store is full. Unless
@@ -41,6 +45,7 @@ const errorStatuses: ReadonlyMap<unknown, number> = new Map([
  * - An HTTP exception of Hono or NestJS has its own response. A client error of Fastify or of
  *   `http-errors`, which Express uses, keeps its status and `message`.
  * - Any other error has 500, and is printed to stderr. So is one with an invalid status or body.
+ * - If a node has logged the cause, the body has the `errorId` of that line.
  *
  * Two codes occur only in these responses:
  * - `INVALID_JSON`: The route threw a `SyntaxError`. Remedy: Send valid JSON.
@@ -61,7 +66,14 @@ export function toErrorResponse(
   } catch (failure) {
     printToStderr(`Request failed: ${stack ?? message}\nIts response is invalid: ${failure}`);
   }
-  return Response.json({ code: "INTERNAL_ERROR", outcome }, { status: 500 });
+  return Response.json({ code: "INTERNAL_ERROR", outcome, ...pickErrorId(error) }, { status: 500 });
+}
+
+/** Another library's error may have details too, which are not for our caller. */
+function pickErrorId(error: unknown): { errorId?: unknown } {
+  const { code, details } = objectOrEmpty(error);
+  const isOwn = typeof code === "string" && code.startsWith("OCTOPII_");
+  return isOwn ? { errorId: objectOrEmpty(details).errorId } : {};
 }
 
 function findResponse(
@@ -80,7 +92,9 @@ function findResponse(
     // The store adds the key of the other row, which may belong to another user.
     const hasKey = name === "StoreRejection" && code === "UNIQUE_VIOLATION";
     const shown = hasKey ? { table: fields.table, index: fields.index } : data;
-    const body = JSON.stringify({ code, data: shown }, toJsonValue);
+    const isOfStore = name === "StoreRejection" && storeRejectionCodes.includes(code);
+    const hasMessage = !isOfStore && !(defaultMessageKey in objectOrEmpty(error));
+    const body = JSON.stringify({ code, ...(hasMessage && { message }), data: shown }, toJsonValue);
     return new Response(body, {
       status,
       headers: { "content-type": "application/json", ...headers },
@@ -93,7 +107,8 @@ function findResponse(
   const status = knownStatus ?? findClientErrorStatus(error);
   if (status === undefined) return undefined;
   // The message of a server's error can name hosts and paths.
-  return Response.json({ code, outcome, ...(status < 500 && { message }) }, { status });
+  const body = { code, outcome, ...(status < 500 && { message }), ...pickErrorId(error) };
+  return Response.json(body, { status });
 }
 
 /**

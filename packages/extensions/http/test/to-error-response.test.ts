@@ -23,9 +23,15 @@ describe("toErrorResponse", () => {
       409,
       { code: "UNIQUE_VIOLATION", data: { table: "users", index: "email" } },
     ],
-    [new Rejection("No."), 409, { code: "OCTOPII_CORE_REJECTED" }],
-    [new Rejection("No.", { code: "NOT_FOUND", data: 1n }), 404, { code: "NOT_FOUND", data: "1" }],
-    [new Rejection("No.", { code: "OCTOPII_BUSY" }), 409, { code: "OCTOPII_BUSY" }],
+    [new StoreRejection("KEY_EXISTS", undefined, "Call set()."), 409, { code: "KEY_EXISTS" }],
+    [new StoreRejection("TAKEN", undefined, "No."), 409, { code: "TAKEN", message: "No." }],
+    [new Rejection("No."), 409, { code: "OCTOPII_CORE_REJECTED", message: "No." }],
+    [
+      new Rejection("No.", { code: "NOT_FOUND", data: 1n }),
+      404,
+      { code: "NOT_FOUND", message: "No.", data: "1" },
+    ],
+    [new Rejection("No.", { code: "OCTOPII_BUSY" }), 409, { code: "OCTOPII_BUSY", message: "No." }],
     [{ code: "OCTOPII_SCHEMA_MISMATCH" }, 503, { code: "OCTOPII_SCHEMA_MISMATCH" }],
     [new SyntaxError("a secret"), 400, { code: "INVALID_JSON", message: "Invalid JSON." }],
     [
