@@ -155,6 +155,7 @@ export abstract class SimulatedCluster<K extends NodeKind> {
     directory: "/data",
     members: this.initialMembers,
     tickMs: 20,
+    revealErrors: true,
     ...resolve<object>(this.#settings.options, id),
     ...(this.ownOptions.get(id) as object | undefined),
   });

@@ -57,7 +57,8 @@ export interface StateMachine {
   mayGrow?(command: Uint8Array): boolean;
   /**
    * Runs a read-only query. The request is never a Buffer. Up to 64 asynchronous queries run at
-   * once, also during `snapshot` and `persist`. Commands wait for them.
+   * once, also during `snapshot` and `persist`. Commands wait for them. The caller gets a thrown
+   * `Rejection` or `CoreError`, and `HANDLER_FAILED` for any other error.
    * @param context - Its `signal` aborts when the caller times out or cancels. Commands then no
    *   longer wait, and the result is discarded. `restore`, `reset` and closing still wait.
    */

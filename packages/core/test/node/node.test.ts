@@ -183,7 +183,7 @@ describe("a client", () => {
     const authorize = (peer: PeerIdentity): boolean => peer.name !== "outsider";
     const { world } = await startCluster(faulty, { seed: 116, dependencies: { authorize } });
     for (const [name, code] of [
-      ["client", "OCTOPII_INTERNAL"],
+      ["client", "OCTOPII_HANDLER_FAILED"],
       ["outsider", "OCTOPII_PERMISSION_DENIED"],
     ] as const) {
       const { transport, clock, scheduler, random } = world.process(name);

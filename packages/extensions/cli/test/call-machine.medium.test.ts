@@ -15,7 +15,7 @@ it("lists and calls the handlers of a typed machine", async () => {
     stdout: '{"rejection":"NEGATIVE"}\n',
   });
   expect(await octopii("call", "add", "2000000")).toMatchObject(failure(1, "rejected the call"));
-  expect(await octopii("call", "add", "true")).toMatchObject(failure(1, "no number"));
+  expect(await octopii("call", "add", "true")).toMatchObject(failure(1, "error ID"));
   expect(await octopii("call", "add", "1", "--kind", "query")).toMatchObject(
     failure(2, "has no query add"),
   );

@@ -69,7 +69,7 @@ it("shows the entry at which the nodes halted, skips it and resumes", async () =
   );
   expect(rows[0]).toMatchObject({
     appliedIndex: index - 1,
-    halted: { index, reason: expect.stringContaining("no such thing") },
+    halted: { index, reason: expect.stringContaining("error ID") },
   });
   await expect(kv.get("colour")).rejects.toThrow(
     `This node's state machine halted at entry ${index} `,

@@ -1,9 +1,8 @@
-import { allowPatches, CallCounter, objectOrEmpty, sampleHandler } from "@octopii/common";
+import { allowPatches, CallCounter, FailureLog, sampleHandler } from "@octopii/common";
 import type { ExecutorHost } from "../../types/executor-hooks.ts";
 import { isRejection } from "../../types/state-machine.ts";
 import type { MetricSample } from "../../types/status.ts";
 
-const errorIntervalMs = 1_000;
 const warningIntervalMs = 60_000;
 /** The default heartbeat interval. Ten times as long a handler causes an election. */
 const slowHandlerMs = 100;
@@ -11,12 +10,13 @@ const slowHandlerMs = 100;
 /** Counts calls, and logs failed or slow ones at a limited rate, so no caller floods the log. */
 export class HandlerLog {
   readonly #host: ExecutorHost;
-  readonly #errors = new Map<string, { readonly at: number; suppressed: number }>();
+  readonly failures: FailureLog;
   readonly #warnedAt = new Map<string, number>();
   readonly #counters = new Map<string, CallCounter>();
 
   constructor(host: ExecutorHost, { commands, queries }: Record<"commands" | "queries", string[]>) {
     this.#host = host;
+    this.failures = host.failures ?? new FailureLog({ ...host, random: null });
     for (const name of commands) this.#counters.set(name, new CallCounter("command", name));
     for (const name of queries) this.#counters.set(name, new CallCounter("query", name));
   }
@@ -29,20 +29,6 @@ export class HandlerLog {
   countTermination(handler: string): void {
     this.#counters.get(handler)?.record(0);
     this.#counters.get(handler)?.recordFailure(false);
-  }
-
-  reportError(handler: string, error: unknown): void {
-    const { clock, logger } = this.#host;
-    const last = this.#errors.get(handler);
-    if (last !== undefined && clock.now() - last.at < errorIntervalMs) {
-      last.suppressed++;
-      return;
-    }
-    this.#errors.set(handler, { at: clock.now(), suppressed: 0 });
-    // The default logger shows only the message of an error.
-    const { stack } = objectOrEmpty(error);
-    allowPatches();
-    logger.error({ error, stack, handler, suppressed: last?.suppressed ?? 0 }, "Handler failed");
   }
 
   /** Returns the result of `run`, and warns if it has blocked the event loop for long. */

@@ -86,8 +86,7 @@ export class DiskMonitor {
     const reason = this.getNoSpaceReason(0);
     if (reason === null) return;
     const envelope = decodeEnvelope(data);
-    const { stateMachine } = this.#node.dependencies;
-    if ("command" in envelope && stateMachine.mayGrow?.(envelope.command) !== false)
+    if ("command" in envelope && this.#node.group.stateMachine.mayGrow(envelope.command))
       throw new CoreError("OCTOPII_NO_SPACE", reason);
   }
 

@@ -166,7 +166,8 @@ export class NodeProcess {
       ([name]) => !deploymentVariable.test(name),
     );
     const supervised = { [supervisedVariable]: "1", OCTOPII_SUPERVISED_RELEASE: String(release) };
-    const env = { ...Object.fromEntries(inherited), ...own, ...supervised };
+    const defaults = { OCTOPII_REVEAL_ERRORS: "true" };
+    const env = { ...defaults, ...Object.fromEntries(inherited), ...own, ...supervised };
     const child = spawn(process.execPath, args, {
       env,
       stdio: ["ignore", log, log, "ipc"],

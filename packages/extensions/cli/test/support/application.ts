@@ -94,6 +94,7 @@ export async function startApplication(
     directory: data,
     certificates: directory,
     tickMs: 10,
+    revealErrors: true,
     tuning: { reconnectMaxMs: 10 },
     ...options,
   };

@@ -72,7 +72,7 @@ export class DirectQueries implements DirectReader {
       // These errors pass, for example when an index is ready. After `notRun`, the caller sends the
       // query in a batch, which is retried.
       if (isStoreError(error, "OCTOPII_UNAVAILABLE") || mustWait(error)) return notRun;
-      throw copyError(error);
+      throw copyError(this.#parts.filterFailure(error, "queries", name));
     } finally {
       this.#isRunning = false;
     }

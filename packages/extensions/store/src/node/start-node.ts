@@ -22,6 +22,7 @@ import {
   developmentRoot,
   fallBackToFreePort,
   hasDevelopmentDirectory,
+  isDisposable,
   isSingleNode,
   reportDirectory,
   withDevelopmentRelease,
@@ -76,7 +77,8 @@ export async function startNode<D extends StoreDefinition>(
   const identity = credentials ? { credentials } : certificates && { certificates };
   // Only the clients with development certificates rely on the default port.
   const anyPort = isSingle && !dev && { listenAddress: rest.listenAddress ?? "127.0.0.1:0" };
-  const nodeOptions = { ...rest, ...anyPort, ...identity } as StoreNodeOptions;
+  const revealErrors = rest.revealErrors ?? (dev || isDisposable(definition.name, rest.directory));
+  const nodeOptions = { ...rest, ...anyPort, ...identity, revealErrors } as StoreNodeOptions;
   const { directory } = nodeOptions;
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger());
   const isInProject = hasDevelopmentDirectory(definition.name, directory);

@@ -1,7 +1,7 @@
-import { getErrorMessage } from "@octopii/common";
+import { type FailureLog, getErrorMessage } from "@octopii/common";
 import { decodeKey, getTableName } from "../data/encoding/keys.ts";
 import type { StoreDescription } from "../definition/admin.ts";
-import { StoreError } from "../definition/errors.ts";
+import { isStoreError, StoreError } from "../definition/errors.ts";
 
 /** A step has reached its time limit. The message quotes no rows, so an alarm may include it. */
 export class StepTimeoutError extends Error {
@@ -31,15 +31,29 @@ export class RowError extends Error {
   }
 }
 
-/** Wraps the failure of the migration to version `target`, for callers and the node's log. */
-export function createMigrationError(target: number, cause: unknown): StoreError {
+function describeFailure(target: unknown, cause: unknown): string {
   const remedy =
     cause instanceof RowError
       ? `The node's log and "octopii data tables" name the row. Repair it with "octopii data set" or "octopii data delete", or deploy a corrected migration. The migration then continues.`
       : "Deploy a corrected migration, which continues at the failed step.";
-  const message = `The migration to schema version ${target} failed. ${remedy} Cause: ${getErrorMessage(cause)}`;
+  return `The migration to schema version ${target} failed. ${remedy}`;
+}
+
+/** Wraps the failure of the migration to version `target`, for the node's log and for tests. */
+export function createMigrationError(target: number, cause: unknown): StoreError {
+  const message = `${describeFailure(target, cause)} Cause: ${getErrorMessage(cause)}`;
   return new StoreError("OCTOPII_STORE_MIGRATION_FAILED", message, {
     cause,
     details: { version: target, ...(cause instanceof StepTimeoutError && { exceedsLimit: true }) },
   });
+}
+
+/** Returns the error of {@link createMigrationError} as a caller may see it. */
+export function filterMigrationError(error: Error, failures: FailureLog): Error {
+  if (failures.reveals || error.cause instanceof StepTimeoutError) return error;
+  const version = isStoreError(error) ? error.details.version : undefined;
+  const { text, options } = failures.report("migrations", error);
+  const message = `${describeFailure(version, error.cause)} ${text}`;
+  const details = { version, ...options.details };
+  return new StoreError("OCTOPII_STORE_MIGRATION_FAILED", message, { details });
 }

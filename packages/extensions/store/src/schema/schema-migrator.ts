@@ -22,7 +22,7 @@ import { createNotLeaderError } from "../execution/executor/executor.ts";
 import type { Transaction } from "../execution/executor/transaction.ts";
 import type { Manifest } from "./manifest.ts";
 import type { ManifestRecorder } from "./manifest-recorder.ts";
-import { createMigrationError, RowError } from "./migration-errors.ts";
+import { createMigrationError, filterMigrationError, RowError } from "./migration-errors.ts";
 import { MigrationRun } from "./migration-run.ts";
 import { MigrationTrial } from "./migration-trial.ts";
 import type { PreparationPosition } from "./row-preparation.ts";
@@ -178,12 +178,11 @@ export class SchemaMigrator implements Rollout {
   explain(): Error | null {
     if (this.#isMatching) return null;
     if (this.#controller?.isBlocked) {
+      const { error } = this.#controller.trial;
+      if (error !== null) return filterMigrationError(error, this.#parts.failures);
       const details = { storedVersion: this.stored.version };
       const message = `No reachable voter can use the stored data. ${this.#controller.describeMismatch()}`;
-      return (
-        this.#controller.trial.error ??
-        new StoreError("OCTOPII_SCHEMA_MISMATCH", message, { details })
-      );
+      return new StoreError("OCTOPII_SCHEMA_MISMATCH", message, { details });
     }
     return createUnavailableError(
       `The store is waiting for a migration, or for a leader whose code matches the stored schema. This node runs version ${this.release.version}. If that lasts, look for the alarm deployStuck.`,

@@ -1,9 +1,11 @@
+import type { FailureLog } from "@octopii/common";
 import type { EmbeddedNode } from "@octopii/core/internal";
 import type { Clock, Logger, Random, Scheduler } from "@octopii/interfaces";
 import type { RpcRouter } from "@octopii/rpc";
 import type { StoreMachine } from "../data/machine/store-machine.ts";
 import type { StoreDefinition } from "../definition/definition.ts";
 import type { Executor } from "../execution/executor/executor.ts";
+import type { FilterFailure } from "../execution/executor/failure-filter.ts";
 import type { BuiltIns, Handlers } from "../execution/executor/handlers.ts";
 import type { Reads } from "../execution/executor/reads.ts";
 import type { StoreClock } from "../execution/executor/store-clock.ts";
@@ -28,8 +30,8 @@ export interface StoreParts {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
-  /** Logs a handler's exception, and returns the error. */
-  readonly logFailure: (error: unknown, handler: string) => unknown;
+  readonly failures: FailureLog;
+  readonly filterFailure: FilterFailure;
   /** See `StoreNodeDependencies.onWorkScheduled`. */
   readonly onWorkScheduled?: ((at: number) => void) | undefined;
 }

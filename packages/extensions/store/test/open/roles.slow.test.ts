@@ -47,7 +47,7 @@ const define = (name: string, { version = 1, release = 1, migrate = (): void => 
 /** Each spelling of the directory selects another store, as if in another process. */
 function open(name: string, code?: Parameters<typeof define>[1], dependencies = {}) {
   spelling += "/.";
-  const options = { directory: spelling, requestTimeoutMs: 30_000 };
+  const options = { directory: spelling, requestTimeoutMs: 30_000, revealErrors: true };
   return openStore(define(name, code), options, { logger, ...dependencies });
 }
 

@@ -34,7 +34,7 @@ beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "octopii-same-"));
   // Another spelling of the directory selects another store, as if in a second process.
   for (const [place, path] of Object.entries({ owner: directory, attached: `${directory}/.` })) {
-    const store = openStore(app, { directory: path }, { logger: noopLogger });
+    const store = openStore(app, { directory: path, revealErrors: true }, { logger: noopLogger });
     stores.set(place, store);
     await store.start();
   }

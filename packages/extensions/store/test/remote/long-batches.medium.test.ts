@@ -15,6 +15,7 @@ it("applies exactly the calls that a response names, however entries are discard
   const check = async (steps: number[]): Promise<void> => {
     const log = createManualLog();
     const clock = { now: () => log.time.now, wallTime: () => log.time.wall };
+    const host = { clock, filterFailure: (error: unknown) => error };
     const scheduler = { nextTurn: () => undefined, setTimer: () => ({ cancel: () => undefined }) };
     const calls = Array.from({ length: 6 }, () => ["add", null] as const);
     const batch: Batch = { id: "a", time: log.time.wall, calls };
@@ -28,14 +29,14 @@ it("applies exactly the calls that a response names, however entries are discard
       const parts = { executor, machine: log.machine, clock } as unknown as StoreParts;
       const admission = new Admission({ clock, scheduler }, new AbortController().signal);
       return new QueuedBatch(parts, admission, batch, 10_000, (tx, isResumed) =>
-        runBatch(tx, batch, add, clock, undefined, isResumed),
+        runBatch(tx, batch, add, host, undefined, isResumed),
       ).response;
     };
     const responses = [start()];
     const rival = log.createExecutor();
     for (const step of steps) {
       // The other leader's attempt ends at once, as if its results were too large to go on.
-      if (step === 0) responses.push(rival.submit((tx) => runBatch(tx, batch, add, clock)));
+      if (step === 0) responses.push(rival.submit((tx) => runBatch(tx, batch, add, host)));
       else if (step < 4) log.turn();
       else log.apply(step % 3);
       await Promise.resolve();

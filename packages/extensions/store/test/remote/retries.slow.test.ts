@@ -120,7 +120,8 @@ describe("retries", () => {
       const tx = new Transaction(overlay, now, 1, 2 ** 24);
       const batch = { id: "a", time, calls: [["big", null]] as const };
       tx.requests = requests;
-      const { results } = runBatch(tx, batch, run, { now: () => 0, wallTime: () => 0 });
+      const clock = { now: () => 0, wallTime: () => 0 };
+      const { results } = runBatch(tx, batch, run, { clock, filterFailure: (error) => error });
       requests = tx.requests;
       return results;
     };

@@ -1,4 +1,3 @@
-import { formatValue } from "@octopii/common";
 import { createValueError } from "../../definition/errors.ts";
 import type { Key } from "../../definition/table.ts";
 import { encodeKey, endOfKeys, numberTag, stringTag, tupleTag } from "../encoding/keys.ts";
@@ -80,7 +79,8 @@ export function checkCursor(
 ): void {
   const refuse = (keys: string): never => {
     throw createValueError(
-      `The cursor ${formatValue(cursor)} has a string where the selected keys of table ${table} are ${keys}. Pass a page's cursor unchanged. In a URL, send JSON.stringify(cursor) and parse it again.`,
+      `The cursor has a string where the selected keys of table ${table} are ${keys}. Pass a page's cursor unchanged. In a URL, send JSON.stringify(cursor) and parse it again.`,
+      { details: { option: "cursor" } },
     );
   };
   const isTuple = Array.isArray(cursor);

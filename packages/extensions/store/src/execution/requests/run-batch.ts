@@ -2,6 +2,7 @@ import type { Clock } from "@octopii/interfaces";
 import { createUnavailableError, isStoreError, mustWait } from "../../definition/errors.ts";
 import { isRejection } from "../../definition/store.ts";
 import type { Table } from "../../definition/table.ts";
+import type { FilterFailure } from "../executor/failure-filter.ts";
 import type { Handlers, RunAll } from "../executor/handlers.ts";
 import type { ReadTransaction, Transaction } from "../executor/transaction.ts";
 import type { Watchdog } from "../executor/watchdog.ts";
@@ -31,6 +32,12 @@ export type RunCommand = (tx: Transaction, name: string, input: unknown) => unkn
 export interface Sharing {
   readonly findRunAll?: Handlers["findRunAll"];
   readonly shareWatchdog?: Watchdog["share"];
+}
+
+/** What a batch needs from its node. */
+interface BatchHost {
+  readonly clock: Clock;
+  readonly filterFailure: FilterFailure;
 }
 
 /** The results that a batch has after one of its transactions. */
@@ -108,7 +115,7 @@ export function runBatch(
   tx: Transaction,
   batch: Batch,
   run: RunCommand,
-  clock: Clock,
+  host: BatchHost,
   sharing?: Sharing,
   isResumed = false,
 ): BatchSlice {
@@ -133,7 +140,7 @@ export function runBatch(
   // only the first command. If even that does not fit, record the error as its result.
   for (let calls = batch.calls; ; calls = calls.slice(0, 1)) {
     try {
-      return record(() => runCalls(tx, calls, run, clock, sharing, recorded));
+      return record(() => runCalls(tx, calls, run, host, sharing, recorded));
     } catch (error) {
       if (recorded !== undefined) return { time, results: recorded };
       if (calls.length !== 1) continue;
@@ -148,7 +155,7 @@ function runCalls(
   tx: Transaction,
   calls: readonly Call[],
   run: RunCommand,
-  clock: Clock,
+  { clock, filterFailure }: BatchHost,
   sharing: Sharing | undefined,
   recorded: readonly Result[] = [],
 ): Result[] {
@@ -178,7 +185,7 @@ function runCalls(
       if (start > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) return false;
       // The caller also resends a call that must wait, so only its last attempt keeps writes.
       if (!mustWait(error)) tx.repeatKeptWrites();
-      next = [[encodeError(error)]];
+      next = [[encodeError(filterFailure(error, "commands", call[0]))]];
     }
     // The store's revision numbers the changes to the application's tables, and each command that
     // writes gets the next one. `runAll` is a single call of a handler, so its calls share one.

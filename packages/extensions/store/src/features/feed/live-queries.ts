@@ -377,7 +377,7 @@ export class LiveQueryRunner {
         for (const member of query.members) member.onRun({ error }, false);
         return;
       }
-      outcome = { error: this.#parts.logFailure(error, `queries.${query.name}`) };
+      outcome = { error: this.#parts.filterFailure(error, "queries", query.name) };
     }
     query.outcome = outcome;
     query.ranAt = this.#parts.clock.now();

@@ -96,11 +96,18 @@ export function createJobFeature(
       "$jobs.ending"(view, id: string) {
         const job = new JobReader(view).get(id);
         if (job === undefined) return undefined;
-        return isFinished(job) ? { state: job.state, result: job.result, error: job.error } : null;
+        if (!isFinished(job)) return null;
+        const error = parts.failures.reveals ? job.error : job.error && hiddenFailure;
+        return { state: job.state, result: job.result, error };
       },
     },
   };
 }
+
+/** Replaces a job's failure, which can quote any value, in the error that `jobs.wait()` throws. */
+const hiddenFailure = {
+  message: "jobs.get() returns the cause, which is also logged with its ID.",
+};
 
 /**
  * Adds the job types that only other members declare, so that their workers can claim the jobs. The

@@ -87,7 +87,7 @@ export function runDeadLetterCommand(
 
 /** Returns whether the command has succeeded. Otherwise it has written nothing. */
 function tryCommand(
-  { definition, handlers, logFailure }: StoreParts,
+  { definition, handlers, filterFailure }: StoreParts,
   tx: Transaction,
   command: string,
   input: DeadLetter,
@@ -103,7 +103,8 @@ function tryCommand(
     tx.attempt(() => handlers.watchdog.guard(() => handlers.runOwnCommand(tx, command, input)));
     return true;
   } catch (error) {
-    logFailure(error, `commands.${command}`);
+    // The command has no caller, so only the log line matters.
+    filterFailure(error, "commands", command);
     return false;
   } finally {
     tx.keptWrites = keptWrites;

@@ -318,7 +318,7 @@ export class Gateway {
       // `UNAVAILABLE` means that this node's rows are damaged. As one query's result, the error
       // would be final. Fail the whole batch instead, which the caller retries.
       if (isStoreError(error, "OCTOPII_UNAVAILABLE")) throw error;
-      return [encodeError(error)];
+      return [encodeError(this.#parts.filterFailure(error, "queries", name))];
     }
   }
 }
