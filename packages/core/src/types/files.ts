@@ -101,8 +101,9 @@ export interface ListFilesOptions extends FileReadOptions {
  * has `onProgress`, the file exceeds `maxEntryBytes`, a member is short of space, the state machine
  * has no `snapshot`, or the cluster version is below 3. Deleting many small files compacts the log.
  *
- * A paused download holds about 256 KiB on each side. One that was fast before also keeps the
- * window that it has grown, within `maxRpcMemoryBytes`.
+ * A node keeps the last 16 MiB of downloaded files of up to 256 KiB in memory, until they are
+ * deleted. A paused download holds about 256 KiB on each side. One that was fast before also keeps
+ * the window that it has grown, within `maxRpcMemoryBytes`.
  */
 export interface Files {
   /**

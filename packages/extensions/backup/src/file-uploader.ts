@@ -236,16 +236,17 @@ export class FileUploader {
   }
 
   /**
-   * An earlier leader may have stored the file before the members deleted or lost it, and a put that
-   * seemed to fail may have succeeded. The file is lost only if the destination lacks a part too.
+   * An earlier leader may have stored the file before the members deleted or lost it, and a put
+   * that seemed to fail may have succeeded. The file is lost only if the destination lacks a part
+   * too.
    */
   async #recordLoss(file: FileContent): Promise<void> {
     const { id } = file;
     const { destination, history } = this.objects;
     const marker = getFileName(history, id, "lost");
     const stored = await listParts(this.objects, file);
-    // In a directory, this put also makes the names of an earlier leader's parts durable. The marker
-    // does not count while all parts exist, so it does no harm if this leader stops here.
+    // In a directory, this put also makes the names of an earlier leader's parts durable. The
+    // marker does not count while all parts exist, so it does no harm if this leader stops here.
     await destination.put(marker, new Uint8Array(0));
     const numbers = Array.from({ length: countParts(file) }, (_, number) => number);
     if (numbers.every((number) => stored.has(number))) return destination.delete(marker);

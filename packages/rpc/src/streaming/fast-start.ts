@@ -13,9 +13,10 @@ const minHorizonMs = 35;
  *
  * A window that follows the bytes within the horizon grows by about half in each round trip, so on
  * a long link most transfers end before it is wide enough. While the window is the limit, its bytes
- * arrive in one burst, and the rate within that burst is the link's. A blocked event loop also makes
- * bytes arrive together, even from a slow link. The estimate is therefore capped, and it is used
- * only if a whole initial window was read soon after the call began, which a slow link cannot do.
+ * arrive in one burst, and the rate within that burst is the link's. A blocked event loop also
+ * makes bytes arrive together, even from a slow link. The estimate is therefore capped, and it is
+ * used only if a whole initial window was read soon after the call began, which a slow link cannot
+ * do.
  */
 export class FastStart {
   readonly #startedAt: number;

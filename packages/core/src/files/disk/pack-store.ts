@@ -69,7 +69,9 @@ export class PackStore {
   readonly #dirty = new Map<Pack, { index: Index; readonly ids: Set<string> }>();
   /** The size of each pack's file, by its path. */
   readonly #sizes = new Map<string, number>();
-  /** The packs that are being read. A rewrite replaces the list, so later reads open the new file. */
+  /**
+   * The packs that are being read. A rewrite replaces the list, so later reads open the new file.
+   */
   readonly #opened = new Map<PackList, { readonly file: Promise<File>; readers: number }>();
   #bytes = 0;
 
@@ -146,9 +148,10 @@ export class PackStore {
   }
 
   /**
-   * Yields those of `ids` that are in a pack, one pack at a time, and opens each pack once. It skips
-   * a pack that it cannot read. The bytes are views, and are not verified: damage or a concurrent
-   * rewrite can make them wrong. The caller checks them, and uses {@link read} for the rest.
+   * Yields those of `ids` that are in a pack, one pack at a time, and opens each pack once. It
+   * skips a pack that it cannot read. The bytes are views, and are not verified: damage or a
+   * concurrent rewrite can make them wrong. The caller checks them, and uses {@link read} for the
+   * rest.
    */
   async *readMany(ids: Iterable<string>): AsyncGenerator<PackMember[], void, void> {
     const wanted = new Set(ids);

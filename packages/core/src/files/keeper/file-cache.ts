@@ -10,8 +10,8 @@ const entryBytes = 512;
  * The verified content of the small files that were downloaded last. Opening, reading and verifying
  * such a file costs about as much as the rest of its download.
  *
- * An ID's content never changes, so an entry cannot be stale. It is dropped when the file leaves the
- * catalog, so the cache never has content that a purge must erase.
+ * An ID's content never changes, so an entry cannot be stale. It is dropped when the file leaves
+ * the catalog, so the cache never has content that a purge must erase.
  */
 export class FileCache {
   readonly #catalog: FileCatalog;

@@ -11,7 +11,9 @@ import {
 import { type FileContent, maxLoggedBytes } from "../../protocol/file-entry.ts";
 import type { VerifiedBackup } from "./backup-format.ts";
 
-/** A small file or a pack mostly waits for its fsync, so several are buffered and written at once. */
+/**
+ * A small file or a pack mostly waits for its fsync, so several are buffered and written at once.
+ */
 const maxBufferedFileBytes = 256 * 1024;
 const maxRunningWrites = 32;
 
