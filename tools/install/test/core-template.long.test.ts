@@ -146,7 +146,7 @@ it("keeps every acknowledged write through a deploy, a migration and a restore",
         new Set(JSON.parse((await send(id, "GET", "/licence", headers)).text).devices);
       await expect.poll(read).toEqual(new Set(acknowledged));
       const refused = await call(id, "PUT", "/devices/old-4", headers);
-      expect(refused).toEqual({ status: 409, text: '{"code":"BAD_NAME"}' });
+      expect(refused).toEqual({ status: 409, text: '{"code":"BAD_NAME","message":"Bad name."}' });
     }
   };
   for (const id of ids) await activate(id, `old-${id}`);
