@@ -1,4 +1,4 @@
-import type { Transport } from "@octopii/interfaces";
+import type { NodeId, Transport } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server/internal";
 import type { Rpc } from "@octopii/rpc";
 import type { ConnectedPeers } from "../network/lane-routes.ts";
@@ -21,4 +21,6 @@ export interface NodeParts extends NodeContext, Omit<RaftMember, "replica" | "pe
   readonly group: RaftGroup;
   /** What this node knows of the continuous backup: from its own uploads, or from the leader. */
   readonly backup: BackupReport;
+  /** The other nodes whose last report said that they have the option `backup.perNode`. */
+  readonly perNodeBackups: Set<NodeId>;
 }

@@ -60,6 +60,7 @@ export class FileUploader {
   readonly #node: BackedUpNode;
   readonly #signal = this.stopping.signal;
   readonly #onError: (error: unknown) => void;
+  readonly #isPerNode: boolean;
   readonly #small = new Semaphore(maxRequests);
   readonly #large = new Semaphore(maxLargeUploads);
   readonly #parts = new Semaphore(maxPartUploads);
@@ -71,7 +72,13 @@ export class FileUploader {
   readonly #waiting = new Set<number>();
   #scannedIndex = 0;
 
-  constructor(node: BackedUpNode, objects: StoredObjects, onError: (error: unknown) => void) {
+  constructor(
+    node: BackedUpNode,
+    objects: StoredObjects,
+    onError: (error: unknown) => void,
+    isPerNode = false,
+  ) {
+    this.#isPerNode = isPerNode;
     this.#node = node;
     this.objects = objects;
     this.#onError = onError;
@@ -242,6 +249,12 @@ export class FileUploader {
    */
   async #recordLoss(file: FileContent): Promise<void> {
     const { id } = file;
+    if (this.#isPerNode && (await this.#isDeleted(file))) {
+      // The other members have uploaded it before they deleted it. Without a marker, a restore of a
+      // moment that has the file fails, and sends the operator to their backups.
+      this.#node.dependencies.logger.warn({ id }, "This node's backup lacks a deleted file");
+      return;
+    }
     const { destination, history } = this.objects;
     const marker = getFileName(history, id, "lost");
     const stored = await listParts(this.objects, file);
@@ -251,5 +264,12 @@ export class FileUploader {
     const numbers = Array.from({ length: countParts(file) }, (_, number) => number);
     if (numbers.every((number) => stored.has(number))) return destination.delete(marker);
     this.#node.dependencies.logger.error({ id }, "The backup lacks a file that no member has");
+  }
+
+  /** A member that is catching up may not have applied the deletion yet. */
+  async #isDeleted({ id }: FileContent): Promise<boolean> {
+    const { files } = this.#node;
+    if (files.get(id) !== undefined) await this.#node.readIndex(this.#signal);
+    return files.get(id) === undefined;
   }
 }

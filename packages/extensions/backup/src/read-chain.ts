@@ -19,12 +19,14 @@ export interface Chain {
   readonly storedIndex: number;
   /** The last entry of the objects after the head that were left out as rivals, or 0. */
   readonly undecidedIndex: number;
+  /** The member that writes the destination, with the option `perNode`. */
+  readonly node: number | undefined;
 }
 
 /** Lists the objects of a history, which all stay in memory. A running node uses `readOutline`. */
 export async function readChain(
   destination: BackupDestination,
-  { history, last, index, clusterId }: HistoryObject,
+  { history, last, index, clusterId, node }: HistoryObject,
 ): Promise<Chain> {
   const names = new StoredObjects(destination, history);
   const stored = await Array.fromAsync(names.scanSnapshots());
@@ -38,5 +40,5 @@ export async function readChain(
   const storedIndex = Math.max(snapshots.at(-1)?.index ?? 0, log.at(-1)?.index ?? 0);
   const endIndex = Math.max(index, storedIndex);
   const undecidedIndex = end.undecided.reduce((max, one) => Math.max(max, one.index), 0);
-  return { names, snapshots, log, storedIndex, endIndex, undecidedIndex };
+  return { names, snapshots, log, storedIndex, endIndex, undecidedIndex, node };
 }
