@@ -55,7 +55,7 @@ it("serves a rollback from a release that gave a kind to an empty field", async 
 });
 
 it("adopts the leader's kinds for a state that has recorded none", async () => {
-  // Like a release before cluster version 3, this replica records no kinds: it has no room for them.
+  // Like a release before cluster version 3, this replica records no kinds, for lack of room.
   const old = new ScriptedReplica<object>({ a: new Set() }, { maxEntryBytes: 64 });
   await old.write(() => 1);
   expect(Object.keys(await readSchema(old))).toEqual(["version", "fields"]);

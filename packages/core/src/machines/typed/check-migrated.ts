@@ -94,7 +94,7 @@ export function checkNewNaN(name: string, { before, after }: Change, delta: Delt
 const containsNaN = (delta: Delta): boolean =>
   Array.isArray(delta) ? delta.some(containsNaN) : Number.isNaN(delta);
 
-/** Counts the keys and values in `state` that are NaN, unless `other` has them in the same place. */
+/** Counts the NaN keys and values in `state` that `other` does not have in the same place. */
 function findNaNs(state: object, other: unknown): { count: number; firstPath: string | undefined } {
   let count = 0;
   let firstPath: string | undefined;
