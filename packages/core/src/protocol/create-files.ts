@@ -8,6 +8,7 @@ import {
   createArgumentError,
   integer,
   onAbort,
+  orAborted,
   rule,
   toAbortError,
 } from "@octopii/common";
@@ -53,9 +54,29 @@ const noRef = rule(
   (value) => !isFileRef(value as string),
 );
 
+const backends = new WeakMap<Files, FileBackend>();
+
+/**
+ * Returns files whose calls go to those of a client that is still opening, or of a node that may be
+ * replaced. Only the backend waits, because a put must take hold of its source before any `await`.
+ */
+export function deferFiles(getFiles: () => Promise<Files>, scheduler: Scheduler): Files {
+  const getBackend = async (signal: AbortSignal | undefined): Promise<FileBackend> =>
+    backends.get(await (signal ? orAborted(getFiles(), signal) : getFiles())) as FileBackend;
+  const backend: FileBackend = {
+    call: async (call, signal) => (await getBackend(signal)).call(call, signal),
+    put: async (name, source, options) =>
+      (await getBackend(options.signal)).put(name, source, options),
+    async *open(request, signal) {
+      yield* (await getBackend(signal)).open(request, signal);
+    },
+  };
+  return createFiles(backend, scheduler);
+}
+
 /** Returns the public API, which validates each call. Nodes and clients share it. */
 export function createFiles(backend: FileBackend, scheduler: Scheduler): Files {
-  return {
+  const files: Files = {
     async upload(source, options = {}) {
       const call = "files.upload()";
       const validate = (): void => checkCall(call, options, uploadRules);
@@ -104,6 +125,8 @@ export function createFiles(backend: FileBackend, scheduler: Scheduler): Files {
       return (await backend.call({ ...rest, type: "delete", name }, signal)) as boolean;
     },
   };
+  backends.set(files, backend);
+  return files;
 }
 
 function checkName(call: string, name: string): void {

@@ -25,8 +25,12 @@ export function findFileRefs(content: string | Uint8Array): string[] | null {
 export const hasFileRefForm = (value: unknown): boolean =>
   typeof value === "string" && value.length === refLength && findFileRefs(value) !== null;
 
-/** Returns enough of a reference for a message. The result is no reference, and keeps no file. */
-const shortenFileRef = (ref: string): string => `${ref.slice(0, fileRefPrefix.length + 12)}...`;
+/** Cuts each reference in a message, so that storing the message neither keeps nor needs a file. */
+export const shortenFileRefs = (text: string): string =>
+  text.replace(refPattern, (ref) => `${ref.slice(0, fileRefPrefix.length + 12)}...`);
+
+/** As long as an idempotency key lives, so that a draft or a retry keeps its files. */
+export const defaultGraceMs = 86_400_000;
 
 /** The error is logged as the command's result, so its size needs a limit. */
 const maxReportedRefs = 10;
@@ -39,7 +43,7 @@ export class MissingUploadError extends Error {
 
   constructor(refs: readonly string[]) {
     super(
-      `The command changed nothing, because the upload ${shortenFileRef(refs[0] as string)} has expired, or was never made in this cluster. Upload the file again. If the command stores other people's text or documents, declare it with allowMissingFiles: true.`,
+      `The command changed nothing, because the upload ${shortenFileRefs(refs[0] as string)} has expired, or was never made in this cluster. Upload the file again. If the command stores other people's text or documents, declare it with allowMissingFiles: true.`,
     );
     this.details = { refs: refs.slice(0, maxReportedRefs) };
   }

@@ -25,6 +25,8 @@ export interface ImportBatch {
    * - `none`: the value is stored as it is, even in a table that the code does not define.
    */
   readonly validation: "strict" | "coerce" | "lenient" | "none";
+  /** Whether a row may refer to an upload that this cluster does not have. Default: false. */
+  readonly allowMissingFiles?: boolean | undefined;
   /**
    * The state of the store that exported the rows. This store must have the same `version`. If it
    * has a lower revision or another `clusterId`, it skips ahead once, as after a restore, so that
@@ -62,8 +64,11 @@ export interface ImportResult {
  *   Remedy: Correct the value, or choose another `validation`.
  * - `KEY_TYPE`: An imported key is new, and its type differs from that of the table's keys. Remedy:
  *   Convert the key.
+ * - `FILE_MISSING`: An imported or edited row refers to an upload that the cluster does not have.
+ *   Remedy: Restore a backup, which has the files, or set `allowMissingFiles`.
  */
-export type ImportRejectionCode = "ROW_EXISTS" | "VALUE_REJECTED" | "VALUE_CHANGED" | "KEY_TYPE";
+export type ImportRejectionCode =
+  "ROW_EXISTS" | "VALUE_REJECTED" | "VALUE_CHANGED" | "KEY_TYPE" | "FILE_MISSING";
 
 /** The result of validating one row, independently of the other rows of its batch. */
 export interface ImportCheck {

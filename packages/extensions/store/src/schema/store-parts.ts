@@ -10,6 +10,7 @@ import type { BuiltIns, Handlers } from "../execution/executor/handlers.ts";
 import type { Reads } from "../execution/executor/reads.ts";
 import type { StoreClock } from "../execution/executor/store-clock.ts";
 import type { Transaction } from "../execution/executor/transaction.ts";
+import type { FileIndex } from "../execution/files/file-index.ts";
 import type { ReleaseGate } from "./release-gate.ts";
 
 /** The components of one node that the schema, the features and the node's services build on. */
@@ -20,6 +21,7 @@ export interface StoreParts {
   readonly router: RpcRouter;
   readonly machine: StoreMachine;
   readonly executor: Executor;
+  readonly fileIndex: FileIndex;
   readonly reads: Reads;
   readonly storeClock: StoreClock;
   readonly handlers: Handlers;

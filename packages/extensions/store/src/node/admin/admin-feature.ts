@@ -49,7 +49,13 @@ export function createAdminFeature(parts: StoreParts, getFailure: () => Error | 
       "$data.changePage": (view, request: [string, ChangePosition]) =>
         readRowChanges(view, parts, request),
       "$data.checkImport": (view, batch: ImportBatch) =>
-        checkImport(view, { tables: getTables(view), version }, batch, executor.maxEntryBytes),
+        checkImport(
+          view,
+          { tables: getTables(view), version },
+          batch,
+          executor.maxEntryBytes,
+          parts.fileIndex.dryRun,
+        ),
     },
   };
 }

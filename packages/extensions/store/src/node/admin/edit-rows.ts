@@ -24,6 +24,7 @@ import type { Transaction } from "../../execution/executor/transaction.ts";
 import type { OperatorTables } from "./operator-tables.ts";
 import { createRowReader } from "./read-rows.ts";
 import { toExpiry } from "./row-expiry.ts";
+import { writeAsOperator } from "./write-as-operator.ts";
 
 const maxEdits = 1_000;
 const editRules = {
@@ -35,6 +36,7 @@ const editRules = {
   hasDefaultTtl: boolean,
   expected: anObject,
   skipSchema: boolean,
+  allowMissingFiles: boolean,
 };
 
 /**
@@ -79,7 +81,7 @@ function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
   const definition = own && { ...own, schema, expiry, isOperator: true };
   const rows = tx.table<unknown, Key>(table, definition);
   if (value === undefined || (expiry !== undefined && expiry.at <= tx.now)) rows.delete(key);
-  else rows.set(key, value, { ttlMs });
+  else writeAsOperator(tx, edit, edit.allowMissingFiles, () => rows.set(key, value, { ttlMs }));
   if (edit.skipSchema) restartBackfill(tx, table);
 }
 

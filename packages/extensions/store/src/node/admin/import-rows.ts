@@ -3,6 +3,7 @@ import { inspect } from "node:util";
 import {
   anObject,
   anything,
+  boolean,
   describeCause,
   findOptionsError,
   hasFields,
@@ -39,6 +40,7 @@ import type { Key } from "../../definition/table.ts";
 import { createIssuesError } from "../../definition/validate.ts";
 import { Overlay } from "../../execution/executor/overlay.ts";
 import { type ReadTransaction, Transaction } from "../../execution/executor/transaction.ts";
+import type { RefIndexer } from "../../execution/files/file-index.ts";
 import {
   getClusterId,
   getRecoveryRevision,
@@ -46,6 +48,7 @@ import {
 } from "../../features/feed/recovery.ts";
 import { validateEdit, validateList } from "./edit-rows.ts";
 import { toExpiry } from "./row-expiry.ts";
+import { writeAsOperator } from "./write-as-operator.ts";
 
 type Definition = Pick<StoreDefinition, "tables" | "version">;
 
@@ -53,6 +56,7 @@ const batchRules = {
   rows: anything,
   ifExists: oneOf("fail", "skip", "replace"),
   validation: oneOf("strict", "coerce", "lenient", "none"),
+  allowMissingFiles: boolean,
   source: anObject,
 };
 /** Leaves 10¹⁵ safe integers for the revisions that follow an import. */
@@ -119,7 +123,7 @@ function validateBatch({ version }: Definition, batch: ImportBatch): void {
 export function importRow(
   tx: Transaction,
   { tables }: Definition,
-  { ifExists, validation }: ImportBatch,
+  { ifExists, validation, allowMissingFiles }: ImportBatch,
   row: ImportRow,
 ): ImportOutcome {
   // A client can send null as a row, which `validateEdit` rejects below.
@@ -150,7 +154,7 @@ export function importRow(
     if (ifExists === "fail")
       throw reject("ROW_EXISTS", row, `${describeRow(row)} exists with another ${difference}.`);
   }
-  rows.set(key, value);
+  writeAsOperator(tx, row, allowMissingFiles, () => rows.set(key, value));
   if (validation === "none" || validation === "lenient") restartBackfill(tx, table);
   return stored === undefined ? "added" : "replaced";
 }
@@ -200,6 +204,7 @@ export function checkImport(
   definition: Definition,
   batch: ImportBatch,
   maxBytes: number,
+  refIndexer: RefIndexer,
 ): ImportCheck[] {
   validateBatch(definition, batch);
   const checkRow = (tx: Transaction, row: ImportRow): ImportCheck => {
@@ -229,7 +234,9 @@ export function checkImport(
   const overlay = new Overlay({ rows: view.reader, catalog: view.catalog });
   return batch.rows.map((row) => {
     overlay.clear();
-    return checkRow(new Transaction(overlay, view.now, view.revision, maxBytes), row);
+    const tx = new Transaction(overlay, view.now, view.revision, maxBytes);
+    tx.refIndexer = refIndexer;
+    return checkRow(tx, row);
   });
 }
 
