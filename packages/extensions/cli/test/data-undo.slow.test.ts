@@ -237,7 +237,7 @@ it("purges a deleted value from the history, the node's files and new backups", 
   expect(purged.stderr).toContain("If a result held a deleted value, purge again");
   expect(purged).toMatchObject({
     ...failure(0, "Backups and the free pages"),
-    stdout: `Dropped the history up to revision ${revision}.\nNode 1 dropped its log and older snapshots.\n`,
+    stdout: `Dropped the history up to revision ${revision}.\nUnused uploads: 0 deleted, 0 kept until their grace has passed.\nNode 1 dropped its log and older snapshots.\n`,
   });
   await app.node.backup(join(root, "new.backup"));
   expect(listHolders()).toEqual([]);

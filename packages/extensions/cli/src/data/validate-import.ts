@@ -78,6 +78,8 @@ export class ImportReport {
   }
 }
 
+export const missingFilesRemedy = "To store a row without its file, pass --allow-missing-files.";
+
 /** Returns the advice for rows that the store rejects with `code`. */
 export function getRemedy(code: ImportRejectionCode, isExport: boolean): string {
   switch (code) {
@@ -85,6 +87,8 @@ export function getRemedy(code: ImportRejectionCode, isExport: boolean): string 
       return "Pass --replace to overwrite the stored rows, or --if-absent to keep them.";
     case "VALUE_CHANGED":
       return "Pass --coerce to store the values that the schema returns.";
+    case "FILE_MISSING":
+      return `An export has no files, but a backup does: see "octopii restore". ${missingFilesRemedy}`;
     case "KEY_TYPE":
       return "Give the keys the table's type, for example with --types, or pass --any-key-type.";
     case "VALUE_REJECTED":
