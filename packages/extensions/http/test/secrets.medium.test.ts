@@ -3,7 +3,7 @@
 
 import { inspect } from "node:util";
 import { noopLogger } from "@octopii/common";
-import { createClient, defineStateMachine, type StateMachine } from "@octopii/core";
+import { createClient, defineStateMachine, Rejection, type StateMachine } from "@octopii/core";
 import { connect, defineStore, table, UnrecoverableError } from "@octopii/store";
 import {
   asClient,
@@ -173,6 +173,19 @@ describe.each([false, true])("with revealErrors: %s", (revealErrors) => {
     }
   });
 
+  it("covers the check of a full hand-written machine", async () => {
+    const fail = () => JSON.parse(secret);
+    const create = () => ({ apply: fail, query: fail, mayGrow: fail, getDataBytes: () => 2 });
+    const { settings, expectFailure } = observe();
+    const options = { revealErrors, maxDataBytes: 1 };
+    const cluster = await startCluster(create, { ...settings, options });
+    const client = createClient({ addresses }, getClientSystem(cluster));
+    for (const target of [cluster.leader(), cluster.follower(), client]) {
+      const command = cluster.run(target.propose(Uint8Array.of(1)));
+      await expectFailure("mayGrow", command, "HANDLER_FAILED");
+    }
+  });
+
   const tables = {
     keys: table<string>(),
     checked: table(quoting),
@@ -199,6 +212,10 @@ describe.each([false, true])("with revealErrors: %s", (revealErrors) => {
       timerInput: (context) =>
         context.schedule({ key: "a", afterMs: 0 }, "checked", getKey(context)),
       jobInput: (context) => context.enqueue("checked", getKey(context)),
+      refuse({ reject }, message?: string) {
+        if (message === undefined) return reject("NO");
+        throw new Rejection(message, { code: "NO" });
+      },
       timer: ({ schedule }) => schedule({ key: "b", afterMs: 0 }, "fail", "parse"),
     },
     queries: { read: (context, fault: Fault) => faults[fault](getKey(context)) },
@@ -241,8 +258,12 @@ describe.each([false, true])("with revealErrors: %s", (revealErrors) => {
           await check(name, commands[name](), "INVALID_INPUT");
       }
     });
-    // A caller still learns what is wrong with its own input.
+    // A caller still gets a rejection, and learns what is wrong with its own input.
     for (const { commands, jobs } of cluster.listTargets()) {
+      for (const message of ["Taken.", undefined]) {
+        const rejection = await cluster.run(commands.refuse(message).catch((error) => error));
+        expect(await toErrorResponse(rejection).json()).toEqual({ code: "NO", message });
+      }
       await expect(cluster.run(commands.checked(secret))).rejects.toThrow(`Received "${secret}"`);
       await expect(cluster.run(jobs.enqueue("checked", secret))).rejects.toThrow("Received");
       await expect(cluster.run(jobs.list({} as never))).rejects.toThrow("name must be a string");

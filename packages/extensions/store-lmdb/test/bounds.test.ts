@@ -16,6 +16,7 @@ it("checks a bound's type against buffered and stored rows", { timeout: 120_000 
   const directory = mkdtempSync(join(tmpdir(), "octopii-lmdb-"));
   const node = await startNode(store, {
     directory,
+    revealErrors: true,
     requestTimeoutMs: 60_000,
     engine: lmdbEngine(),
   });
