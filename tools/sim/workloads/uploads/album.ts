@@ -13,9 +13,11 @@ export const graceMs = 300;
 const rowCount = 12;
 export const refPrefix = "octopii-file-";
 
+/** A reference, or a text or bytes that contain one. */
+type Row = string | Uint8Array;
+
 interface Album {
-  /** A value is a reference, or a text that contains one. */
-  rows: Map<number, string>;
+  rows: Map<number, Row>;
   /** References as keys. */
   covers: Set<string>;
 }
@@ -25,9 +27,22 @@ const initial: Album = { rows: new Map(), covers: new Set() };
 type Commands = {
   store(state: Album, input: { number: number; ref: string }): void;
   edit(state: Album, number: number): void;
+  quote: { allowMissingFiles: true; run(state: Album, number: number): void };
 };
 
-const embed = (text: string): string => (text.startsWith("/") ? text : `/files/${text}.png`);
+/** No upload has a reference that starts like this. */
+const deadPrefix = `${refPrefix}${"0".repeat(32)}`;
+
+const toText = (row: Row): string =>
+  typeof row === "string" ? row : Buffer.from(row).toString("latin1");
+
+/** Moves a reference into a text, and from there into bytes that are not UTF-8, and back. */
+function embed(row: Row): Row {
+  if (typeof row !== "string") return toText(row).slice(1);
+  return row.startsWith("/") ? Buffer.from(`\xff${row}`, "latin1") : `/files/${row}.png`;
+}
+
+const hide = (row: Row, times: number): Row => (times === 0 ? row : hide(embed(row), times - 1));
 
 /** Version 2 has a migration that drops some references, and rewrites the others. */
 export const defineAlbum = (version: number): StateMachineDefinition<Commands, object> =>
@@ -41,7 +56,7 @@ export const defineAlbum = (version: number): StateMachineDefinition<Commands, o
     commands: {
       store(state: Album, { number, ref }: { number: number; ref: string }) {
         if (number % 8 === 1) state.covers = new Set([ref]);
-        else state.rows.set(number % rowCount, ref);
+        else state.rows.set(number % rowCount, hide(ref, number % 5));
         if (number % 8 === 3) throw new Rejection("Refused after the write.");
       },
       edit({ rows }: Album, number: number) {
@@ -51,6 +66,15 @@ export const defineAlbum = (version: number): StateMachineDefinition<Commands, o
         if (number % 4 >= 2) rows.delete(id);
         if (number % 4 === 0) rows.set(id, embed(text));
         else if (number % 4 < 3) rows.set((id + 5) % rowCount, text);
+      },
+      // Each `edit` must then be able to move and rewrite this row, under any later leader.
+      quote: {
+        allowMissingFiles: true,
+        run({ rows }: Album, number: number) {
+          const row = rows.get(number % rowCount) ?? "";
+          const [own] = toText(row).replace("\xff", "").split("#");
+          rows.set(number % rowCount, `${own}#${deadPrefix}${`${number}`.padStart(32, "0")}`);
+        },
       },
     },
     queries: {},
@@ -64,11 +88,16 @@ function migrate({ rows }: Album): void {
 
 export function formatAlbum(machine: StateMachine): string {
   const album = readState(machine) as Album | null;
-  return JSON.stringify(album && [[...album.rows], [...album.covers]]);
+  return JSON.stringify(
+    album && [[...album.rows].map(([id, row]) => [id, toText(row)]), [...album.covers]],
+  );
 }
 
-export const listRefs = (machine: StateMachine): Set<string> =>
-  new Set(formatAlbum(machine).match(/octopii-file-[\da-f]{64}/g));
+/** Returns the references that must have a file. */
+export function listRefs(machine: StateMachine): Set<string> {
+  const refs = formatAlbum(machine).match(/octopii-file-[\da-f]{64}/g) ?? [];
+  return new Set(refs.filter((ref) => !ref.startsWith(deadPrefix)));
+}
 
 export const formatLabel = (number: number): string => String(number).padStart(labelBytes, "0");
 

@@ -1,3 +1,4 @@
+import { isCoreError } from "../../../../packages/core/src/index.ts";
 import { decodeEnvelope } from "../../../../packages/core/src/protocol/envelope.ts";
 import type { FileEntry } from "../../../../packages/core/src/protocol/file-entry.ts";
 import { FileCatalog } from "../../../../packages/core/src/replication/file-catalog.ts";
@@ -45,7 +46,11 @@ export function uploadService(_plan: ClusterPlan, seed: number): Service<number,
     workload: {
       next: ({ random }) => random.below(1_000),
       async call(cluster, number) {
-        await client(cluster).edit(number);
+        const { edit, quote } = client(cluster);
+        await (number % 7 === 0 ? quote : edit)(number).catch((error: unknown) => {
+          if (!isCoreError(error, "OCTOPII_CORE_FILE_NOT_FOUND")) throw error;
+          throw new Error("A command that adds no reference was refused.", { cause: error });
+        });
         return null;
       },
     },
