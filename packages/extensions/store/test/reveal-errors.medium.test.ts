@@ -1,12 +1,10 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { noopLogger } from "@octopii/common";
-import { afterAll, expect, it, onTestFinished, vi } from "vitest";
+import { createSuiteDirectory } from "@octopii/test-helpers/temporary-directory";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { defineStore, type StartOptions, startNode } from "../src/index.ts";
 
-const root = mkdtempSync(join(tmpdir(), "octopii-reveal-"));
-afterAll(() => rmSync(root, { recursive: true }));
+const root = createSuiteDirectory();
 const store = defineStore({ name: "reveal", commands: { fail: () => JSON.parse("secret") } });
 const dev = { dev: true, certificates: join(root, "certificates"), listenAddress: "127.0.0.1:0" };
 

@@ -49,7 +49,7 @@ export function createRunner(maxTotalBytes = Infinity) {
       },
     },
     executor: { maxEntryBytes: 100_000 } as StoreParts["executor"],
-    logFailure: (error) => error,
+    filterFailure: (error) => error,
   };
   const runner = new LiveQueryRunner(parts as StoreParts, maxTotalBytes);
   /** Subscribes, and runs the next turn. */
