@@ -4,7 +4,8 @@ import { expect, it, vi } from "vitest";
 import { CopyStore } from "../../src/files/disk/copy-store.ts";
 import { PackStore } from "../../src/files/disk/pack-store.ts";
 import { type Files, inspectNode, recoverCluster, type StateMachine } from "../../src/index.ts";
-import { createContent, mib, readAll, startFiles } from "./support.ts";
+import { decodeEnvelope, encodeFileEntry } from "../../src/protocol/envelope.ts";
+import { createContent, mib, readAll, sha256, startFiles } from "./support.ts";
 
 const ids = [1, 2, 3];
 const count = (length: number): number[] => Array.from({ length }, (_, at) => at);
@@ -101,6 +102,43 @@ it.each([
   const { countEntries, listPacks } = await startWithPacks(settings as ClusterSettings);
   expect(await countEntries("f", getContent(0))).toBe(2);
   expect(ids.flatMap(listPacks)).toEqual([]);
+});
+
+it("stages files above 32 KiB at once while a member holds the cluster at version 3", async () => {
+  const cluster = await setUp({ dependencies: (id) => (id === 3 ? { maxClusterVersion: 3 } : {}) });
+  const { run, world, leader, countEntries, settle, listPacks } = cluster;
+  const startedAt = world.now();
+  expect(await countEntries("logged", createContent(32 * 1024))).toBe(1);
+  for (const size of [32 * 1024 + 1, 128 * 1024])
+    expect(await countEntries(`${size}`, createContent(size))).toBe(2);
+  expect(world.now() - startedAt).toBeLessThan(50);
+  // A member that fetches such files must not pack them either.
+  const { id } = cluster.follower();
+  cluster.crash(id);
+  await run(Promise.all(count(8).map((at) => leader().files.put(`${at}`, createContent(40_000)))));
+  await cluster.start(id);
+  await settle();
+  expect(ids.flatMap(listPacks)).toEqual([]);
+});
+
+it("takes an entry with a file above 32 KiB for malformed below cluster version 4", () => {
+  const bytes = createContent(32 * 1024 + 1);
+  const file = { name: "f", size: bytes.length, checksum: sha256(bytes), createdAt: 1, node: 1 };
+  const put = { type: "put", tag: "0".repeat(16), replace: false, after: 0, bytes } as const;
+  const entry = encodeFileEntry({ ...file, ...put });
+  expect([3, 4].map((version) => decodeEnvelope(entry, version).kind)).toEqual([
+    "malformed",
+    "file",
+  ]);
+});
+
+it("stages a file that one message to a member with a lower maxEntryBytes cannot carry", async () => {
+  const cluster = await setUp({ options: (id) => (id === 1 ? {} : { maxEntryBytes: 1_024 }) });
+  const { run, node } = cluster;
+  for (const size of [100_000, 200_000, 200_001]) {
+    await run(node(1).files.put(`${size}`, createContent(size)));
+    expect(await run(readAll(node(1).files, `${size}`))).toEqual(createContent(size));
+  }
 });
 
 it("stages a small file while a member lacks twice minFreeBytes", async () => {

@@ -83,6 +83,16 @@ describe.each(["leader", "follower", "client"])("transfers on a %s", (caller) =>
     expect(await run(files.list())).toEqual([]);
   });
 
+  it.each([100_000, 200_000])("publishes nothing if %i bytes are modified", async (size) => {
+    const { files, run } = await setUp(caller);
+    await run(files.put("first", large.subarray(0, size)));
+    const bytes = new Uint8Array(size);
+    const put = files.put("f", bytes);
+    bytes.fill(7);
+    await expect(run(put)).rejects.toMatchObject({ code: "OCTOPII_INVALID_INPUT" });
+    expect(await run(files.stat("f"))).toBeUndefined();
+  });
+
   it("stores a small buffer as it was at the call, and refuses a detached one", async () => {
     const { files, run } = await setUp(caller);
     const bytes = new Uint8Array(small);
@@ -197,7 +207,7 @@ it("shares one rate limit among copies and downloads", async () => {
   expect((await measure(reads)).ms).toBeGreaterThan(1_900);
 });
 
-it("lets a member with a slow disk fall behind, and fetch later", async () => {
+it.each([200_000, 300_000])("lets a slow disk fall behind, and fetch later (%i)", async (size) => {
   const { files, run, follower, getProcess, settle, countCopies, world } = await setUp("leader");
   await run(files.put("first", medium));
   await settle();
@@ -210,7 +220,7 @@ it("lets a member with a slow disk fall behind, and fetch later", async () => {
     if (operation === "open" && path.endsWith(".tmp")) opens++;
     return null;
   };
-  for (let at = 0; at < 60; at++) await run(files.put(`${at}`, createContent(300_000, at)));
+  for (let at = 0; at < 60; at++) await run(files.put(`${at}`, createContent(size, at)));
   await world.runFor(100);
   await world.runUntil(() => opens > 0);
   await world.runFor(4_000);

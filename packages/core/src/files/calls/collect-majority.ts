@@ -159,7 +159,9 @@ async function hold(
     throw new CoreError("OCTOPII_BUSY", "It has yet to receive earlier files.");
   unansweredBytes.set(member, before + bytes);
   try {
-    return await memberCalls.requireRoute(member).call(holdMethod, request, { timeoutMs: holdMs });
+    // Content stays out of the send queue of forwarded commands.
+    const calls = bytes > 0 ? memberCalls.forServices : memberCalls;
+    return await calls.requireRoute(member).call(holdMethod, request, { timeoutMs: holdMs });
   } finally {
     unansweredBytes.set(member, (unansweredBytes.get(member) as number) - bytes);
   }

@@ -3,12 +3,19 @@ import { maxRetryDelayMs } from "../../protocol/retry.ts";
 import { watchProgress } from "../../protocol/watch-progress.ts";
 import { CoreError, isCoreError } from "../../types/errors.ts";
 import type { FileParts, PutLimits } from "./collect-majority.ts";
-import { maxWindowBytes, PutWindow, type Turn } from "./put-window.ts";
+import { PutWindow, type Turn } from "./put-window.ts";
 
 /** More than the entries of a put need beside the content and the name. */
 export const maxOverheadBytes = 384;
 /** A put counts with at most this many bytes. Flow control paces the rest, beside other puts. */
 const maxTurnBytes = 512 * 1024;
+/** Every command waits behind the files that are ahead of it in the log. */
+const logQueueMs = 50;
+/**
+ * Commands overtake the copies that wait for a stream or a disk. Many copies at once also share the
+ * fsyncs of their folder, so they may wait longer.
+ */
+const copyQueueMs = 300;
 
 /**
  * Decides when each of a node's puts may begin, and tracks their common progress. Waiting does not
@@ -39,10 +46,10 @@ export class PutQueue {
     const { clock, files } = parts;
     this.#parts = parts;
     // A member's report of its backlog cannot stop the entries that are already on their way.
-    const getMaxLogged = (): number => Math.min(maxWindowBytes, files.logRoom.maxUnsavedBytes);
-    this.logged = new PutWindow(clock, 256, getMaxLogged);
-    this.small = new PutWindow(clock, 256);
-    this.large = new PutWindow(clock, 64);
+    const getMaxBytes = (): number => files.logRoom.maxUnsavedBytes;
+    this.logged = new PutWindow(clock, { maxPuts: 256, minQueueMs: logQueueMs, getMaxBytes });
+    this.small = new PutWindow(clock, { maxPuts: 256, minQueueMs: copyQueueMs });
+    this.large = new PutWindow(clock, { maxPuts: 64, minQueueMs: copyQueueMs });
   }
 
   /** The puts that have a turn. */

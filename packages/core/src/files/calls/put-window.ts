@@ -1,12 +1,14 @@
 import { onAbort } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 
-/** The initial and smallest window. A link of 1 Mbit/s sends it in half a second. */
-const minWindowBytes = 64 * 1024;
+/** The initial and smallest window. A link of 1 Mbit/s sends it in a quarter of a second. */
+const minWindowBytes = 32 * 1024;
 export const maxWindowBytes: number = 16 * 1024 * 1024;
-/** Puts may delay each other by this much, or by this part of a lone put's time if that is more. */
-const minQueueMs = 50;
+/** On a long link, puts may delay each other by this part of a lone put's time, up to a limit. */
 const queueShare = 0.75;
+const maxQueueMs = 300;
+/** One round trip multiplies the window by at most one more than this. */
+const maxGain = 7;
 /** After this long without a put, the window starts again, because the link may have changed. */
 const maxIdleMs = 5_000;
 
@@ -19,30 +21,34 @@ export interface Turn {
   end(): void;
 }
 
+interface PutWindowLimits {
+  readonly maxPuts: number;
+  /** The time by which puts may delay each other on any link. */
+  readonly minQueueMs: number;
+  readonly getMaxBytes?: () => number;
+}
+
 /**
  * Admits puts in order, while their bytes fit in what the cluster stores in about a round trip.
  * Any more would only wait in the log or on the link, where commands cannot overtake them.
  *
  * The window follows the time until a majority has a put's bytes, like TCP Vegas. It grows while
- * puts wait and that time stays near the shortest one, and otherwise shrinks. The allowed delay is
- * relative, because concurrent puts also wait for each other's fsyncs, however fast the link is.
+ * puts wait and that time stays near the shortest one, and otherwise shrinks.
  */
 export class PutWindow {
   /** The puts that have a turn. */
   runningCount = 0;
   readonly #clock: Clock;
-  readonly #maxPuts: number;
-  readonly #getMaxBytes: () => number;
+  readonly #limits: PutWindowLimits;
   readonly #waiters = new Set<() => void>();
   #windowBytes = minWindowBytes;
   #inFlightBytes = 0;
   #baseMs = Infinity;
   #last = { bytes: 0, elapsedMs: 0, endedAt: -Infinity };
 
-  constructor(clock: Clock, maxPuts: number, getMaxBytes = (): number => maxWindowBytes) {
+  constructor(clock: Clock, limits: PutWindowLimits) {
     this.#clock = clock;
-    this.#maxPuts = maxPuts;
-    this.#getMaxBytes = getMaxBytes;
+    this.#limits = limits;
   }
 
   /** Whether a put of `bytes` would take at most `limitMs` at the rate of the last one. */
@@ -78,7 +84,7 @@ export class PutWindow {
   }
 
   get #hasRoom(): boolean {
-    return this.runningCount < this.#maxPuts && this.#inFlightBytes < this.#windowBytes;
+    return this.runningCount < this.#limits.maxPuts && this.#inFlightBytes < this.#windowBytes;
   }
 
   #begin(bytes: number): Turn {
@@ -112,17 +118,22 @@ export class PutWindow {
 
   /** @param isProbe - Whether the window was too small to delay the put. */
   #resize(bytes: number, startedAt: number, isProbe: boolean): void {
+    const { maxPuts, minQueueMs, getMaxBytes } = this.#limits;
     const endedAt = this.#clock.now();
     const elapsedMs = endedAt - startedAt;
     this.#last = { bytes, elapsedMs, endedAt };
     // A probe also raises the base, because a new leader may be further away.
     if (isProbe || elapsedMs < this.#baseMs) this.#baseMs = elapsedMs;
-    const targetMs = this.#baseMs + Math.max(minQueueMs, queueShare * this.#baseMs);
+    const queueMs = Math.max(minQueueMs, Math.min(queueShare * this.#baseMs, maxQueueMs));
+    const targetMs = this.#baseMs + queueMs;
     // Over one round trip, this scales the window to the size at which puts take the target time.
-    const gain = Math.max(-0.5, Math.min(targetMs / elapsedMs - 1, 1));
-    const isLimiting = this.#waiters.size > 0 && this.runningCount < this.#maxPuts;
+    let gain = Math.max(-0.5, Math.min(targetMs / elapsedMs - 1, maxGain));
+    // With the limit on the delay alone, an idle link that is very long would take long to fill.
+    if (elapsedMs < this.#baseMs + queueMs / 8) gain = Math.max(gain, queueShare);
+    const isLimiting = this.#waiters.size > 0 && this.runningCount < maxPuts;
     if (gain > 0 && !isLimiting) return;
     const wanted = Math.max(this.#windowBytes, bytes) + gain * bytes;
-    this.#windowBytes = Math.max(minWindowBytes, Math.min(wanted, this.#getMaxBytes()));
+    const maxBytes = Math.min(maxWindowBytes, getMaxBytes?.() ?? Infinity);
+    this.#windowBytes = Math.max(minWindowBytes, Math.min(wanted, maxBytes));
   }
 }

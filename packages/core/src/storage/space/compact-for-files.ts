@@ -17,28 +17,29 @@ const retryRounds = 10;
 export function compactForFiles(node: NodeParts): Feature {
   const { config, group, wal, walrus, logger, dependencies } = node;
   let uncheckedBytes = 0;
-  let waitRounds = 0;
+  /** The start of the log before the last snapshot, and the rounds until a retry from there. */
+  let attempt = { compactedIndex: 0, waitRounds: 0 };
   let isRunning = false;
+  const getLogBytes = (): number => walrus?.status().bytes ?? wal.status().liveBytes;
   async function compactIfDue(): Promise<void> {
     const space = await getSpace(node, config.directory);
     if (space === null) return;
     const reserveBytes = getMinFreeBytes(config, space.totalBytes);
-    const { liveBytes } = wal.status();
-    if (liveBytes < space.freeBytes - 2 * reserveBytes) return;
-    // Compacted entries stay in their segment files until those are rewritten.
-    if (liveBytes < space.freeBytes - reserveBytes) await walrus?.reclaim();
-    if (liveBytes < Math.max(reserveBytes / 4, 2 * (await estimateSnapshotBytes(node)))) return;
+    if (getLogBytes() < space.freeBytes - 2 * reserveBytes) return;
+    // Compacted entries stay in their segment files until the others are copied from there.
+    const maxCopiedBytes = Math.min(Math.max(reserveBytes, checkBytes), space.freeBytes / 2);
+    if (wal.status().liveBytes < maxCopiedBytes) await walrus?.reclaim();
     const { compactedIndex } = group.raft.status();
-    waitRounds = retryRounds;
+    if (attempt.waitRounds > 0 && attempt.compactedIndex === compactedIndex) return;
+    const minBytes = Math.max(reserveBytes / 4, 2 * (await estimateSnapshotBytes(node)));
+    if (wal.status().liveBytes < minBytes) return;
+    attempt = { compactedIndex, waitRounds: retryRounds };
     await expectSpaceForSnapshot(node, "purge");
     await group.raft.snapshot({ timeoutMs: maxCallTimeoutMs, compact: "unretained" });
-    if (group.raft.status().compactedIndex > compactedIndex) waitRounds = 0;
-    await walrus?.reclaim();
   }
   function check(): void {
-    if (isRunning || waitRounds > 0 || !group.stateMachine.isWorking) return;
-    if (dependencies.stateMachine.snapshot === undefined) return;
-    if (group.stateMachine.files.index === 0 || wal.status().liveBytes < checkBytes) return;
+    if (isRunning || group.stateMachine.files.index === 0 || !group.stateMachine.isWorking) return;
+    if (dependencies.stateMachine.snapshot === undefined || getLogBytes() < checkBytes) return;
     isRunning = true;
     uncheckedBytes = 0;
     compactIfDue()
@@ -51,7 +52,7 @@ export function compactForFiles(node: NodeParts): Feature {
   });
   return {
     runRound() {
-      waitRounds = Math.max(0, waitRounds - 1);
+      attempt.waitRounds--;
       check();
     },
   };

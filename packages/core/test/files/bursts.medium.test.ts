@@ -1,0 +1,66 @@
+import { expect, it } from "vitest";
+import { keyValueClient } from "../../src/index.ts";
+import { type Burst, expectHarmlessBurst, startLinked } from "./burst.ts";
+import { createContent, mib, startFiles } from "./support.ts";
+
+const count = (length: number): number[] => Array.from({ length }, (_, at) => at);
+
+// bursts.long.test.ts has every combination.
+it.each<Burst>([
+  { count: 1_000, size: 30_000, mbits: 1_000, roundTripMs: 200 },
+  { count: 64, size: 300_000, mbits: 100, roundTripMs: 1, caller: "follower" },
+  { count: 100, size: 30_000, mbits: 1, roundTripMs: 40 },
+  { count: 60, size: 40_000, mbits: 1, roundTripMs: 40, maxClusterVersion: 3 },
+  { count: 10, size: 250_000, mbits: 1, roundTripMs: 40 },
+])("puts $count files of $size bytes at $mbits Mbit/s and $roundTripMs ms", expectHarmlessBurst);
+
+it("replicates more than a stream's initial window in each round trip", async () => {
+  const { run, world, leader } = await startLinked({ mbits: 1_000, roundTripMs: 200 });
+  const client = keyValueClient(leader());
+  const { term } = leader().status();
+  const startedAt = world.now();
+  await run(Promise.all(count(24).map(() => client.put("key", new Uint8Array(mib / 2)))));
+  // With a fixed window of 256 KiB, these 12 MiB need at least 48 round trips.
+  expect(world.now() - startedAt).toBeLessThan(20 * 200);
+  expect(leader().status().term).toBe(term);
+});
+
+it.each([30_000, 200_000])(
+  "outlasts its timeout if the link slows down (%i bytes)",
+  async (size) => {
+    const { world, leader, setLinks } = await startLinked({ mbits: 1_000, roundTripMs: 10 });
+    const { files } = leader();
+    const content = createContent(size);
+    let doneBytes = 0;
+    const put = (at: number) =>
+      files.put(`${at}`, content, { timeoutMs: 3_000 }).then(() => (doneBytes += size));
+    const puts = Promise.all(count(6_000_000 / size).map(put));
+    await world.runUntil(() => doneBytes > 3_000_000);
+    setLinks({ mbits: 4, roundTripMs: 10 });
+    await world.runUntilSettled(puts, { withinMs: 60_000 });
+    expect(doneBytes).toBe(6_000_000);
+  },
+);
+
+it("runs other puts beside one that takes a minute", async () => {
+  const { run, world, leader } = await startLinked({ mbits: 8, roundTripMs: 10 });
+  const { files } = leader();
+  files.put("video", new Uint8Array(60_000_000)).catch(() => undefined);
+  await world.runFor(2_000);
+  const startedAt = world.now();
+  await run(
+    Promise.all([100, 200_000, 400_000].map((size) => files.put(`${size}`, createContent(size)))),
+  );
+  expect(world.now() - startedAt).toBeLessThan(3_000);
+});
+
+it("ends a waiting put at its own timeout, although the one ahead has a longer one", async () => {
+  const { run, world, nodes, leader, crash } = await startFiles();
+  const { files, id } = leader();
+  crash(...nodes.map((node) => node.id).filter((other) => other !== id));
+  files.put("a", createContent(100_000), { timeoutMs: 60_000 }).catch(() => undefined);
+  const startedAt = world.now();
+  const put = files.put("b", createContent(100_000), { timeoutMs: 1_000 });
+  await expect(run(put)).rejects.toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome: "failed" });
+  expect(world.now() - startedAt).toBeLessThan(1_200);
+});
