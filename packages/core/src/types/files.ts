@@ -97,9 +97,11 @@ export interface ListFilesOptions extends FileReadOptions {
  * needs the nodes' `allowFileClients`, unless it is an administrator. Every call may throw a
  * `CoreError` with a `CallErrorCode`.
  *
- * A file of up to 32 KiB travels in the log. It takes the slower path of a large file if the put
- * has `onProgress`, the file exceeds `maxEntryBytes`, a member is short of space, the state machine
- * has no `snapshot`, or the cluster version is below 3. Deleting many small files compacts the log.
+ * A file of up to 128 KiB travels in the log, or of up to 32 KiB below cluster version 4. It takes
+ * the slower path of a large file if the put has `onProgress`, the file exceeds `maxEntryBytes`, a
+ * member is short of space or behind with its copies, or the state machine has no `snapshot`. So
+ * does one above 48 KiB with `tuning.shippingLane.maxBytesPerSecond`, or in a burst of over 256
+ * streams. Deleting many small files compacts the log, as does running out of space for files.
  *
  * A node keeps the last 16 MiB of downloaded files of up to 256 KiB in memory, until they are
  * deleted. A paused download holds about 256 KiB on each side. One that was fast before also keeps
