@@ -100,6 +100,7 @@ jobs:
           - migrations
           - slow-links
           - million-files
+          - million-rows
           - resends
     steps:
       - uses: actions/checkout@v6

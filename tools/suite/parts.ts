@@ -105,6 +105,7 @@ function listLongParts(directory: string): Part[] {
       env: { FILES_LARGE_MIB: "512", FILES_SMALL_COUNT: "10000" },
     },
     createVitestPart(directory, "million-files", ["--project=long", "million.long"]),
+    createVitestPart(directory, "million-rows", ["--project=long", "million-rows.long"]),
     createVitestPart(directory, "transfers", ["--project=long", "transfers.long"]),
     createVitestPart(directory, "windows", ["--project=long", "tools/windows/"]),
     createVitestPart(directory, "containers", ["--project=long", "containers.long"]),

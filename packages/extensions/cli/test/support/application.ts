@@ -5,6 +5,7 @@ import type { NodeOptions } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
 import {
   defineStore,
+  type Migration,
   type ModuleDefinition,
   type StoreNode,
   startNode,
@@ -58,7 +59,7 @@ export interface RunningApplication {
   readonly admin: string[];
   readonly reader: string[];
   /** Restarts the node with the next schema version. */
-  migrate(): Promise<RunningApplication>;
+  migrate(migration?: Migration): Promise<RunningApplication>;
 }
 
 /** @param include - Modules to add to the application. */
@@ -98,15 +99,22 @@ export async function startApplication(
     tuning: { reconnectMaxMs: 10 },
     ...options,
   };
-  const start = async (version: number): Promise<RunningApplication> => {
+  const start = async (
+    version: number,
+    migration: Migration = { from: {}, rows: {} },
+  ): Promise<RunningApplication> => {
     const extended = defineStore({
       name: "app",
       include: [application, ...include],
       version,
-      migrations: version === 1 ? {} : { [version]: { from: {}, rows: {} } },
+      migrations: version === 1 ? {} : { [version]: migration },
     }) as unknown as typeof application;
     const node = await startNode(extended, nodeOptions, logger && { logger });
-    return { node, ...clients, migrate: () => node.close().then(() => start(version + 1)) };
+    return {
+      node,
+      ...clients,
+      migrate: (next) => node.close().then(() => start(version + 1, next)),
+    };
   };
   await prepare?.(nodeOptions);
   return start(1);

@@ -1,7 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
 import type { NodeId } from "@octopii/interfaces";
 import { getPrefixRange } from "../data/encoding/keys.ts";
-import { type Catalog, findIndex, isSameIndex, type StoredTable } from "../data/machine/catalog.ts";
+import {
+  type Catalog,
+  dropIndexes,
+  findIndex,
+  isSameIndex,
+  type StoredTable,
+} from "../data/machine/catalog.ts";
 import { hashRowSchema } from "../data/tables/hash-schema.ts";
 import { addTable, type RowAccess } from "../data/tables/row-access.ts";
 import type { Tables } from "../definition/context.ts";
@@ -98,7 +104,10 @@ export function applyTtls(catalog: Catalog, schema: DerivedSchema, access: RowAc
 
 /** Gives the catalog the indexes of `schema`. The index builder then writes their entries. */
 export function applyIndexes(catalog: Catalog, schema: DerivedSchema): void {
-  removeUndeclared(catalog, schema);
+  dropIndexes(
+    catalog,
+    (name, stored) => !schema.get(name)?.indexes.some((index) => isSameIndex(index, stored)),
+  );
   for (const [name, { indexes }] of schema)
     for (const { isCurrent, declaredBy, ...index } of indexes) {
       const stored = findIndex(catalog, name, index);
@@ -164,16 +173,6 @@ function removeBackfill(catalog: Catalog, table: StoredTable): void {
 function isEmpty({ reader }: RowAccess, table: string): boolean {
   const [first] = reader.range(...getPrefixRange(table), false, true);
   return first === undefined;
-}
-
-/** Stops maintaining the indexes that `schema` lacks, and marks their rows for deletion. */
-export function removeUndeclared(catalog: Catalog, schema: DerivedSchema): void {
-  for (const [name, table] of catalog.tables)
-    table.indexes = table.indexes.filter((stored) => {
-      const isDeclared = schema.get(name)?.indexes.some((index) => isSameIndex(index, stored));
-      if (isDeclared !== true) catalog.dropped.push(stored.id);
-      return isDeclared;
-    });
 }
 
 /** Whether the cluster has every index that this code declares, in any state. */

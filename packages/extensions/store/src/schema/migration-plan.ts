@@ -1,4 +1,4 @@
-import { type Catalog, isSameIndex } from "../data/machine/catalog.ts";
+import { type Catalog, dropIndexes, isSameIndex } from "../data/machine/catalog.ts";
 import type { IndexDefinition, TableDefinition } from "../definition/define-table.ts";
 import type { StoreDefinition } from "../definition/definition.ts";
 import type { Migration } from "../definition/migration.ts";
@@ -38,35 +38,23 @@ export class MigrationPlan {
     return Object.hasOwn(this.migration.rows ?? {}, table);
   }
 
-  /**
-   * Lists the indexes through which the migration reads a table. A unique index that the next
-   * version lacks could reject the rows that a `step` writes, so a step reads a copy that is not
-   * unique.
-   */
-  listReadIndexes(table: string): IndexDefinition[] {
-    if (this.isInRows(table)) return [];
-    const next = this.migration.step && this.next.get(table);
-    return (this.from.get(table)?.indexes ?? []).map((index) =>
-      next === undefined || hasIndex(next.indexes, index) ? index : { ...index, isUnique: false },
-    );
+  /** Lists the indexes that the migration may read. A converter cannot read its own table. */
+  listReadIndexes(table: string): readonly IndexDefinition[] {
+    return this.isInRows(table) ? [] : (this.from.get(table)?.indexes ?? []);
   }
 
-  /**
-   * Drops the indexes that neither the migration nor a later version needs, because they might
-   * reject its rows.
-   * @param others - Returns further indexes of a table that stay.
-   */
-  dropIndexes(catalog: Catalog, others?: (table: string) => readonly IndexDefinition[]): void {
-    for (const [name, table] of catalog.tables) {
-      const kept = [
-        ...this.listReadIndexes(name),
-        ...(this.next.get(name)?.indexes ?? []),
-        ...(this.#definition.tables[name]?.indexes ?? []).filter(({ isUnique }) => !isUnique),
-        ...(others?.(name) ?? []),
-      ];
-      for (const index of table.indexes) if (!hasIndex(kept, index)) catalog.dropped.push(index.id);
-      table.indexes = table.indexes.filter((index) => hasIndex(kept, index));
-    }
+  /** Whether the migration's writes to a table must satisfy an index. */
+  isConstraint(table: string, index: IndexDefinition): boolean {
+    return hasIndex(this.next.get(table)?.indexes ?? [], index);
+  }
+
+  /** Drops the indexes that the migration does not read, and that no later declaration has. */
+  dropUnused(catalog: Catalog): void {
+    dropIndexes(catalog, (table, index) => {
+      const current = this.#definition.tables[table]?.indexes ?? [];
+      const used = [...this.listReadIndexes(table), ...current];
+      return !this.isConstraint(table, index) && !hasIndex(used, index);
+    });
   }
 }
 

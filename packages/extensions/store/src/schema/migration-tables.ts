@@ -5,7 +5,7 @@ import { decodeValue, encodeValue } from "../data/encoding/values.ts";
 import { findIndex } from "../data/machine/catalog.ts";
 import { fillDefaults, getBackfill, restartBackfill } from "../data/tables/defaults.ts";
 import { getRowExpiry } from "../data/tables/expiries.ts";
-import { isList } from "../data/tables/inspect-row.ts";
+import { ForeignFields, isList } from "../data/tables/inspect-row.ts";
 import { mayHaveDefault } from "../data/tables/may-have-default.ts";
 import { addTable, updateCatalog } from "../data/tables/row-access.ts";
 import type { MigrationHooks, TableBinding } from "../data/tables/row-range.ts";
@@ -15,6 +15,7 @@ import { defineDatabase } from "../execution/executor/define-database.ts";
 import type { Transaction } from "../execution/executor/transaction.ts";
 import type { MigrationPlan } from "./migration-plan.ts";
 import { readOldRow } from "./row-preparation.ts";
+import { writeDespiteIndexes } from "./write-despite-indexes.ts";
 
 /** The methods of a table that do not return or keep anything of a stored row. */
 const blindWrites: readonly unknown[] = ["insert", "set", "delete"];
@@ -42,7 +43,7 @@ export class MigrationTables implements MigrationHooks {
   readonly #before = new Map<string, Uint8Array | undefined>();
   /** The places of the NaNs in the rows that were written since then. */
   readonly #nans = new Map<string, Path[]>();
-
+  #hasDroppedIndex = false;
   /** The rows to which a read has added a default that differs on each call. */
   readonly #volatileRows = new Map<string, Uint8Array>();
 
@@ -55,6 +56,8 @@ export class MigrationTables implements MigrationHooks {
   /** Creates the `db` of the migration's functions. */
   createDatabase(): object {
     const { from, next } = this.#plan;
+    // A later `from` may have a schema although no current table has one.
+    this.#tx.foreignFields = new ForeignFields();
     const names = [...new Set([...from.keys(), ...next.keys()])];
     const db = new (defineDatabase([]))(this.#tx);
     for (const name of names) {
@@ -66,10 +69,7 @@ export class MigrationTables implements MigrationHooks {
 
   bind(table: string): TableBinding {
     const [from, next] = [this.#plan.from.get(table), this.#plan.next.get(table)];
-    // See `MigrationPlan.listReadIndexes`.
-    const indexes = (from?.indexes ?? []).map((index) =>
-      findIndex(this.#tx.catalog, table, index) ? index : { ...index, isUnique: false },
-    );
+    const indexes = from?.indexes ?? [];
     const { ttlMs } = (next ?? from) as TableDefinition;
     return { kind: "table", schema: next?.schema, ttlMs, indexes, migration: this };
   }
@@ -79,8 +79,6 @@ export class MigrationTables implements MigrationHooks {
     const plan = this.#plan;
     const { rows } = plan.migration;
     const findProblem = (member: unknown): string | null => {
-      if (member === "by" && this.#defaults === "added" && hasIndexedDefault(plan.from.get(name)))
-        return "Octopii 0.1.0 has begun this migration, so an index may lack a default. Finish it on that release";
       if (rows !== undefined && writes.includes(member))
         return "A function in rows cannot write to db. Use a step";
       if (plan.isInRows(name))
@@ -88,15 +86,26 @@ export class MigrationTables implements MigrationHooks {
       if (plan.from.has(name) || blindWrites.includes(member)) return null;
       return `Declare the table in migrations[${plan.version}].from, even if it is new`;
     };
-    return new Proxy(table, {
-      get(target, member) {
-        const problem = findProblem(member);
-        if (problem !== null)
-          throw new TypeError(`db.${name}.${String(member)} is not available. ${problem}`);
-        const value: unknown = Reflect.get(target, member);
-        return typeof value === "function" ? value.bind(target) : value;
-      },
-    });
+    const get = (member: string | symbol): unknown => {
+      const value: unknown = Reflect.get(table, member);
+      if (member !== "by") return typeof value === "function" ? value.bind(table) : value;
+      const findIndexProblem = (index: unknown) => this.#findIndexProblem(name, index);
+      return guard(`db.${name}.by`, value as object, findIndexProblem);
+    };
+    return guard(`db.${name}`, table, findProblem, get);
+  }
+
+  #findIndexProblem(table: string, name: unknown): string | null {
+    const { schema, indexes = [] } = this.#plan.from.get(table) ?? {};
+    const index = indexes.find((one) => one.name === name);
+    if (index === undefined) return `Declare the index in migrations[${this.#plan.version}].from`;
+    const hasDefault = (field: string) => schema !== undefined && mayHaveDefault(schema, field);
+    if (this.#defaults === "added" && index.fields.some(hasDefault))
+      return "Octopii 0.1.0 has begun this migration, so the index may lack a default. Finish it on that release";
+    // In a trial, the index may only be waiting for the preparation.
+    const mayBeUnbuilt = this.#defaults === "checked" && !this.#hasDroppedIndex;
+    if (mayBeUnbuilt || findIndex(this.#tx.catalog, table, index) !== undefined) return null;
+    return "The next version lacks the index, and the migration has written a row that it would reject, or began without it. Read the table by its keys";
   }
 
   read(table: string, rowKey: string, stored: Uint8Array): unknown {
@@ -105,11 +114,14 @@ export class MigrationTables implements MigrationHooks {
     const schema = this.#plan.from.get(table)?.schema;
     if (this.#defaults === "stored" || schema === undefined || this.#writtenRows.has(rowKey))
       return structures.decode(stored);
-    if (this.#defaults === "checked")
-      return readOldRow(this.#tx, this.#plan, table, rowKey, stored).row;
     const filled = this.#volatileRows.get(rowKey);
     if (filled !== undefined) return decodeValue(filled);
-    const { row, added } = fillDefaults(schema, structures, stored);
+    const { row, added } =
+      this.#defaults === "checked"
+        ? readOldRow(this.#tx, this.#plan, table, rowKey, stored)
+        : fillDefaults(schema, structures, stored);
+    // The migration may keep these fields, as it may the stored ones.
+    for (const { name } of added) this.#tx.foreignFields?.addName(name);
     if (added.some(({ isVolatile }) => isVolatile))
       this.#volatileRows.set(rowKey, encodeValue(row));
     return row;
@@ -131,7 +143,9 @@ export class MigrationTables implements MigrationHooks {
   write(rowKey: string, value: unknown, write: () => void): void {
     const tx = this.#tx;
     if (!this.#before.has(rowKey)) this.#before.set(rowKey, tx.reader.get(rowKey));
-    write();
+    const table = getTableName(rowKey);
+    if (writeDespiteIndexes(tx, table, (index) => this.#plan.isConstraint(table, index), write))
+      this.#hasDroppedIndex = true;
     this.#writtenRows.add(rowKey);
     // The write has refused a cycle.
     this.#nans.set(rowKey, listNaNs(value));
@@ -200,10 +214,20 @@ export class MigrationTables implements MigrationHooks {
   }
 }
 
-function hasIndexedDefault(table: TableDefinition | undefined): boolean {
-  const { schema, indexes = [] } = table ?? {};
-  const fields = indexes.flatMap((index) => index.fields);
-  return schema !== undefined && fields.some((field) => mayHaveDefault(schema, field));
+/** Returns a view of `target` that throws for a member with a problem. */
+function guard(
+  path: string,
+  target: object,
+  findProblem: (member: string) => string | null,
+  get = (member: string | symbol): unknown => Reflect.get(target, member),
+): object {
+  return new Proxy(target, {
+    get(_, member) {
+      const problem = typeof member === "string" ? findProblem(member) : null;
+      if (problem === null) return get(member);
+      throw new TypeError(`${path}.${String(member)} is not available. ${problem}`);
+    },
+  });
 }
 
 function listNaNs(value: unknown, path: Path = [], found: Path[] = []): Path[] {

@@ -1,7 +1,8 @@
+import { crc32 } from "node:zlib";
 import { describeIssues, getErrorMessage } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { noExpiry, readExpiry, withoutExpiry } from "../data/encoding/expiry.ts";
-import { findIndex, type StoredIndex } from "../data/machine/catalog.ts";
+import { findIndex, isSameIndex, type StoredIndex } from "../data/machine/catalog.ts";
 import { type FilledRow, fillDefaults, parseStoredRow } from "../data/tables/defaults.ts";
 import {
   findOwner,
@@ -21,13 +22,16 @@ import { buildIndexes } from "./build-indexes.ts";
 import { RowError } from "./migration-errors.ts";
 import type { MigrationPlan } from "./migration-plan.ts";
 import { type RowPosition, visitRows } from "./visit-rows.ts";
+import { writeDespiteIndexes } from "./write-despite-indexes.ts";
 
 /** Where a {@link RowPreparation} continues. */
 export type PreparationPosition =
   { readonly phase: "check" | "fill"; readonly rows: RowPosition } | { readonly phase: "index" };
 
 /** Bounds the memory of the search for duplicates. The build of the index finds any others. */
-const maxClaims = 2 ** 20;
+const maxClaimsPerMap = 16_384;
+/** One large Map would block the event loop each time that it grows. */
+const claimMaps = 128;
 
 /**
  * Brings the rows to a migration's `from`, as the last release of that version would have done if
@@ -48,7 +52,7 @@ export class RowPreparation {
   readonly #readers: ReadonlyMap<string, MigrationPlan>;
   readonly #clock: Clock;
   /** The row that has each unique value, for the values that no stored index has. */
-  readonly #claims = new Map<string, string>();
+  readonly #claims = new Map<number, Map<string, string>>();
 
   constructor(plan: MigrationPlan, clock: Clock) {
     this.#plan = plan;
@@ -63,9 +67,6 @@ export class RowPreparation {
   run(tx: Transaction, position: PreparationPosition | undefined): PreparationPosition | null {
     if (position?.phase === "index") return this.#buildIndexes(tx) ? null : position;
     if (position?.phase === "fill") {
-      // The skipped release would have dropped an index that rejects one of its defaults.
-      const getOwn = (table: string) => this.#plan.from.get(table)?.indexes ?? [];
-      updateCatalog(tx, (catalog) => this.#plan.dropIndexes(catalog, getOwn));
       const rows = visitRows(tx, position.rows, this.#clock, (...row) => this.#fillRow(tx, ...row));
       return rows === null ? { phase: "index" } : { phase: "fill", rows };
     }
@@ -128,7 +129,8 @@ export class RowPreparation {
     for (const [entryKey, values] of entries) {
       if (!isExclusive(index, values)) continue;
       const claim = `${table}\0${declared.name}\0${entryKey}`;
-      const other = this.#claims.get(claim) ?? findOwner(view, table, entryKey);
+      const claims = this.#claims.getOrInsertComputed(crc32(claim) % claimMaps, () => new Map());
+      const other = claims.get(claim) ?? findOwner(view, table, entryKey);
       // During a trial, the old code may have changed the other row since it was checked.
       if (other !== undefined && other !== rowKey && isPresent(view, other)) {
         const bytes = view.reader.get(other) as Uint8Array;
@@ -136,7 +138,7 @@ export class RowPreparation {
         if (listEntries(table, index, other, otherRow).has(entryKey))
           throw this.#createDuplicate(table, declared, rowKey);
       }
-      if (this.#claims.size < maxClaims) this.#claims.set(claim, rowKey);
+      if (claims.size < maxClaimsPerMap) claims.set(claim, rowKey);
     }
   }
 
@@ -158,9 +160,12 @@ export class RowPreparation {
     if (added.length === 0 && ttlMs === undefined) return;
     const expiry = ttlMs === undefined ? undefined : { at: tx.now + ttlMs, writtenAt: tx.now };
     try {
+      // The skipped release would have dropped an index that rejects one of its defaults.
+      const { indexes } = this.#getTable(table);
+      const isOwn = (index: StoredIndex) => indexes.some((one) => isSameIndex(one, index));
       const value =
         added.length > 0 ? tx.getStructures(table).encode(tx, rowKey, row) : withoutExpiry(stored);
-      writeRow(tx, table, rowKey, value, { expiry });
+      writeDespiteIndexes(tx, table, isOwn, () => writeRow(tx, table, rowKey, value, { expiry }));
     } catch (cause) {
       throw createMisfit(this.#plan, table, rowKey, getErrorMessage(cause), { cause });
     }

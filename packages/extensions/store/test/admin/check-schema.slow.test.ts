@@ -298,9 +298,16 @@ describe("checkSchema", () => {
       const { plan } = (db.users?.by ?? {}) as { plan: { count(options: object): number } };
       throw new Error(`${plan.count({ prefix: ["free"] })} free users`);
     };
-    const next = withMigration(step, { tables: { ...tables, users } });
+    const next = define({ version: 2, migrations: { 2: { from: { users }, step } } });
     const { findings } = await check(next, { maxEntryBytes: 65_536 });
     expect(findings).toEqual([finding("migration", "700 free users")]);
+  });
+
+  it("names the row that does not fit from", async () => {
+    const from = { users: table(user.extend({ email: z.string().regex(/^(?!689@)/) })) };
+    const next = define({ version: 2, migrations: { 2: { from, rows: {} } } });
+    const { findings } = await (await start()).check(next);
+    expect(findings).toEqual([finding("migration", 'fails at row "u689" of table users')]);
   });
 
   it.each([

@@ -52,15 +52,25 @@ describe("a row that does not fit from", () => {
   });
 });
 
+it("keeps the old code's indexes if the first step fails, unless one rejects a default", async () => {
+  const first = table<Row>().unique("dollars", ["dollars"]).unique("plan", ["plan"]);
+  const { deploy, connectAs, run } = await start([{ dollars: 1 }, { dollars: 2 }], first);
+  const failing = define(cents, 2, convert(table(dollars), stopAt(2)));
+  await expect(deploy(failing)).rejects.toThrow("returned undefined");
+  const { tables } = await run(connectAs("admin").describe());
+  expect(tables.at(-1)?.indexes).toMatchObject([{ name: "dollars", state: "ready" }]);
+});
+
 it("tries a converter on rows with the defaults of from, and writes none", async () => {
   const { restart, world, node, read } = await start(endWith({ dollars: 1 }), table(), { size: 3 });
+  const sized = table(z.object({ size: z.number() }));
   const isReadyWith = async (toRow: Convert): Promise<boolean> => {
-    await restart(3, define(table(), 2, convert(table(dollars), toRow)));
+    await restart(3, define(sized, 2, convert(table(dollars), toRow)));
     await world.runFor(5_000);
     return !node(3).cluster.status().cannotUseState;
   };
   expect(await isReadyWith((row) => row.paln.length)).toBe(false);
-  expect(await isReadyWith((row) => row.plan.length)).toBe(true);
+  expect(await isReadyWith((row) => ({ ...row, size: row.plan.length }))).toBe(true);
   expect(await read()).toEqual(endWith({ dollars: 1 }));
 });
 

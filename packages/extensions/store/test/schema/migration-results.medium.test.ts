@@ -49,8 +49,8 @@ describe("a migration after a skipped release", () => {
       table(z3.object({ isActive: z3.boolean().default(true) })),
       table(v.object({ isActive: v.optional(v.boolean(), true) })),
       table(type({ isActive: "boolean = true" })),
-    ].map((from): [string, TableDefinition, TableDefinition, Convert, Row] => [
-      `reads a dropped default of ${from.schema?.["~standard"].vendor}`,
+    ].map((from, at): [string, TableDefinition, TableDefinition, Convert, Row] => [
+      `reads a dropped default of ${["Zod", "Zod 3", "Valibot", "ArkType"][at]}`,
       from,
       closed,
       status,
@@ -107,14 +107,16 @@ describe("a migration after a skipped release", () => {
     expect(await deploy(define(table(), 3, count), "others")).toEqual([length]);
   });
 
-  it("reads a unique index that its own writes violate, if the next version lacks it", async () => {
-    const users = table<Row>().unique("email", ["email"]);
-    const erase = inSteps({ users }, ({ db }) => {
-      for (const email of ["0", "1"])
-        db.users.set(db.users.by.email.find([email]).key, { email: "" });
-    });
+  it("reads an index that the next version lacks, until one of its rows violates it", async () => {
+    const users = table<Row>().unique("email", ["email"]).index("team", ["team"]);
+    const erase = (index: string) =>
+      inSteps({ users }, ({ db }) => {
+        for (const key of db.users.by.email.keys()) db.users.update(key, { email: "" });
+        db.others.set(0, db.users.by[index].count());
+      });
     const { deploy } = await start([{ email: "0" }, { email: "1" }], users);
-    expect(await deploy(define(table(), 2, erase))).toEqual([{ email: "" }, { email: "" }]);
+    await expect(deploy(define(table(), 2, erase("email")))).rejects.toThrow("by its keys");
+    expect(await deploy(define(table(), 2, erase("team")))).toEqual([{ email: "" }, { email: "" }]);
   });
 
   it.each([false, true])("moves rows with the TTL of from (skipped: %s)", async (isSkipped) => {

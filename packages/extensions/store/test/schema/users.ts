@@ -59,7 +59,7 @@ export async function start(
   settings: StoreClusterSettings = { size: 1 },
 ) {
   const cluster = await startCluster(define(first, 1), settings);
-  const { run, leader, node, restart, world, initialMembers } = cluster;
+  const { run, leader, node, restart, world } = cluster;
   await run(leader().commands.put(["users", 0, rows]));
   const read = (name: "users" | "others" = "users") => run(node(1).queries.all(name));
   return {
@@ -67,7 +67,7 @@ export async function start(
     read,
     /** Restarts every node with a release, and reads a table. */
     async deploy(next: Release, name?: "users" | "others") {
-      for (const { id } of initialMembers) await restart(id, next);
+      for (let id = 1; id <= (settings.size ?? 3); id++) await restart(id, next);
       await world.runFor(2_000);
       return read(name);
     },

@@ -120,6 +120,18 @@ export const isSameIndex = (a: IndexDefinition, b: IndexDefinition): boolean =>
   a.fields.length === b.fields.length &&
   a.fields.every((field, position) => field === b.fields[position]);
 
+/** Stops maintaining some indexes, and marks their rows for deletion. */
+export function dropIndexes(
+  catalog: Catalog,
+  isDropped: (table: string, index: StoredIndex) => boolean,
+): void {
+  for (const [name, table] of catalog.tables) {
+    const dropped = table.indexes.filter((index) => isDropped(name, index));
+    catalog.dropped.push(...dropped.map(({ id }) => id));
+    table.indexes = table.indexes.filter((index) => !dropped.includes(index));
+  }
+}
+
 export const findIndex = (
   catalog: Catalog,
   table: string,
