@@ -230,7 +230,8 @@ function checkIds(value: unknown): readonly string[] {
 
 /**
  * Streams each of a member's packs that has one of these files: its list, and then its members'
- * bytes, which the receiver must verify. Release 0.1.0 lacks this method.
+ * bytes, which the receiver must verify. Small files with copies of their own follow in the same
+ * form. Release 0.1.0 lacks this method.
  */
 export const packsMethod: StreamMethod<readonly string[], PackList | Uint8Array> = defineStream(
   "octopii.file-packs",

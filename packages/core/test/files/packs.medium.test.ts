@@ -79,6 +79,27 @@ it("sends each pack once to an empty member, which stores packs", async () => {
   await expectFiles(3);
 });
 
+it("sends the copies of files that were put alone together, too", async () => {
+  const cluster = await startFiles({ options: { trailingEntries: 0 } });
+  const { run, world, node, leader, listCopies, settle } = cluster;
+  const some = numbers.slice(0, 40);
+  for (const at of some) {
+    await run(leader().files.put(getName(at), getContent(at)));
+    await settle();
+  }
+  await run(Promise.all(cluster.nodes.map((one) => one.snapshot())));
+  const countCalls = countStreams();
+  cluster.wipe(3);
+  await cluster.start(3);
+  await world.runUntil(() => node(3).status().files?.count === some.length);
+  await settle();
+  expect([countCalls(packsMethod), countCalls(copyMethod)]).toEqual([1, 0]);
+  expect([listCopies(1).length, listCopies(3).length]).toEqual([some.length, 1]);
+  world.network.isolate("n3");
+  const read = (at: number) => readAll(node(3).files, getName(at), { consistency: "stale" });
+  expect(await run(Promise.all(some.map(read)))).toEqual(some.map(getContent));
+});
+
 it("fetches the files one by one from members whose release cannot send packs", async () => {
   const { refill, expectFiles } = await startWithPacks();
   const countCalls = countStreams({ ...packsMethod, name: "octopii.unknown" });

@@ -3,7 +3,8 @@ import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { type FileRecord, getStageIndex } from "../../protocol/file-entry.ts";
 import { type PackList, packsMethod } from "../../protocol/file-methods.ts";
-import { minPackMembers, type PackMember, type PackStore } from "../disk/pack-store.ts";
+import { minPackMembers, type PackMember } from "../disk/pack-store.ts";
+import { type FileStores, readSmallFiles } from "../disk/read-small-files.ts";
 import type { FilesHost } from "../files-host.ts";
 import type { CopyReader } from "./copy-reader.ts";
 import type { MissingFile, MissingFiles } from "./missing-files.ts";
@@ -13,11 +14,13 @@ import type { Packer } from "./packer.ts";
 const maxRequestedFiles = 1_024;
 /** The missing files that the search for those IDs checks in one turn. */
 const maxCheckedFiles = 8_192;
-/** The received packs that may wait for the disk. */
-const maxUnsavedPacks = 8;
+/**
+ * The received bytes that may wait for the disk. Each file counts with its memory in the packer.
+ */
+const maxUnsavedBytes = 8 * 1024 * 1024;
+const queuedFileBytes = 1_024;
 
-interface PackFetcherOwner {
-  readonly packs: PackStore;
+interface PackFetcherOwner extends FileStores {
   readonly packer: Packer;
   readonly reader: CopyReader;
   /** Aborts when the node closes. */
@@ -78,9 +81,14 @@ export class PackFetcher {
 
   /** Handles `packsMethod`. */
   async *readPacks(ids: readonly string[]): AsyncGenerator<PackList | Uint8Array, void, void> {
-    const { packs } = this.#owner;
+    const catalog = this.#host.group.stateMachine.files;
     await this.#owner.load();
-    for await (const members of packs.readMany(packs.listNeighbors(ids))) {
+    const wanted = new Set([...ids, ...this.#owner.packs.listNeighbors(ids)]);
+    const files = wanted.values().flatMap((id) => {
+      const file = catalog.get(id);
+      return file === undefined ? [] : [file];
+    });
+    for await (const members of readSmallFiles(this.#owner, files)) {
       yield [members.map(({ id }) => id), members.map(({ bytes }) => bytes.length)];
       yield concatBytes(members.map(({ bytes }) => bytes));
     }
@@ -100,14 +108,21 @@ export class PackFetcher {
 
   async #fetchFrom(member: NodeId, ids: readonly string[]): Promise<void> {
     const { reader, closed } = this.#owner;
-    const saves: Promise<boolean>[] = [];
+    const saves: { readonly bytes: number; readonly isSaved: Promise<boolean> }[] = [];
+    let unsavedBytes = 0;
     try {
       for await (const members of decodePacks(reader.stream(member, packsMethod, ids, closed))) {
-        saves.push(this.#save(members));
-        if (saves.length > maxUnsavedPacks && !(await saves.shift())) return;
+        const bytes = members.reduce((sum, one) => sum + queuedFileBytes + one.bytes.length, 0);
+        saves.push({ bytes, isSaved: this.#save(members) });
+        unsavedBytes += bytes;
+        while (unsavedBytes > maxUnsavedBytes) {
+          const oldest = saves.shift() as (typeof saves)[number];
+          unsavedBytes -= oldest.bytes;
+          if (!(await oldest.isSaved)) return;
+        }
       }
     } finally {
-      await Promise.all(saves);
+      await Promise.all(saves.map(({ isSaved }) => isSaved));
     }
   }
 

@@ -2,8 +2,8 @@ import { createHash, hash } from "node:crypto";
 import { ChunkReader, concatBytes, getErrorMessage } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
 import type { Chunks } from "../../files/disk/copy-store.ts";
-import type { PackStore } from "../../files/disk/pack-store.ts";
-import type { FileContent, FileRecord } from "../../protocol/file-entry.ts";
+import { type FileStores, readSmallFiles } from "../../files/disk/read-small-files.ts";
+import { type FileContent, type FileRecord, maxLoggedBytes } from "../../protocol/file-entry.ts";
 import type { BackupFiles } from "../../types/backup.ts";
 
 // The replicated files follow a backup's snapshot, in the order of its catalog, which has their
@@ -15,7 +15,7 @@ const lostMark = 0xf0;
 /** Keeps the description of a backup within one message. */
 const maxLostNames = 100;
 /**
- * The catalog's order is not that of the packs, so a backup reads the packed files of a whole batch
+ * The catalog's order is not that of the packs, so a backup reads the small files of a whole batch
  * before it writes them. It opens a pack once for each batch that has one of its members.
  */
 const maxBatchBytes = 16 * 1024 * 1024;
@@ -59,19 +59,19 @@ export async function* splitFile(
 /**
  * Yields what follows a backup's snapshot.
  * @param read - If it throws a {@link LostFileError}, the file's name is added to `lost`.
- * @param packs - `read` is called only for the files that are not intact in these.
+ * @param stores - `read` is not called for the small files that are intact in these.
  */
 export async function* encodeFiles(
   files: readonly FileRecord[],
   read: (file: FileRecord) => AsyncIterable<Uint8Array>,
   lost: string[],
-  packs?: Pick<PackStore, "has" | "readMany">,
+  stores?: FileStores,
 ): AsyncGenerator<Uint8Array, void, void> {
   const mark = Uint8Array.of(blockMark);
-  /** The blocks of consecutive packed files, which share a message and a write. */
+  /** The blocks of consecutive small files, which share a message and a write. */
   const parts: Uint8Array[] = [];
   let partBytes = 0;
-  for await (const batch of readBatches(files, packs))
+  for await (const batch of readBatches(files, stores))
     for (const { file, bytes } of batch) {
       if (partBytes > 0 && (bytes === undefined || partBytes + bytes.length > blockBytes)) {
         yield concatBytes(parts.splice(0));
@@ -96,24 +96,25 @@ export async function* encodeFiles(
 
 interface BatchedFile {
   readonly file: FileRecord;
-  /** The verified content, if the file is intact in a pack. */
+  /** The verified content, if it was read with its batch. */
   bytes?: Uint8Array;
 }
 
 /** Yields the files that have blocks, in their order. */
 async function* readBatches(
   files: readonly FileRecord[],
-  packs: Pick<PackStore, "has" | "readMany"> | undefined,
+  stores: FileStores | undefined,
 ): AsyncGenerator<Iterable<BatchedFile>, void, void> {
   for (let at = 0; at < files.length;) {
     const batch = new Map<string, BatchedFile>();
     const end = Math.min(files.length, at + maxBatchFiles);
-    for (let packedBytes = 0; at < end && packedBytes < maxBatchBytes; at++) {
+    for (let smallBytes = 0; at < end && smallBytes < maxBatchBytes; at++) {
       const file = files[at] as FileRecord;
       if (file.size > 0) batch.set(file.id, { file });
-      if (packs?.has(file.id)) packedBytes += file.size;
+      if (file.size <= maxLoggedBytes) smallBytes += file.size;
     }
-    for await (const members of packs?.readMany(batch.keys()) ?? [])
+    const wanted = batch.values().map(({ file }) => file);
+    for await (const members of stores ? readSmallFiles(stores, wanted) : [])
       for (const { id, bytes } of members) {
         const one = batch.get(id) as BatchedFile;
         // A view would keep the skipped bytes around it in memory too.

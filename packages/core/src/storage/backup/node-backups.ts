@@ -169,7 +169,7 @@ export class NodeBackups {
     }
     const lost: string[] = [];
     let { bytes } = info;
-    for await (const chunk of encodeFiles(files, read, lost, running.files.packs)) {
+    for await (const chunk of encodeFiles(files, read, lost, running.files)) {
       this.#life.expectReady();
       bytes += chunk.length;
       yield chunk;
