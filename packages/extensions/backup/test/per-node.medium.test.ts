@@ -250,6 +250,15 @@ describe("a misconfiguration raises an alarm within a minute", () => {
   });
 });
 
+it("forms no empty cluster while most members have a backup", async () => {
+  const cluster = await startPerNode();
+  cluster.wipe(...ids);
+  cluster.getDisk(1).objects.clear();
+  await cluster.start();
+  await cluster.expectNoLeader(20_000);
+  expect(cluster.logs.join("\n")).toMatch(/^2 warn .* has a backup of cluster test/m);
+});
+
 it("changes from a share to perNode with a rolling restart, and back", async () => {
   const cluster = createPerNode();
   const shared = { destination: new MemoryDestination(), perNode: false };
