@@ -9,6 +9,8 @@ import { createJournal, type Site } from "./site.ts";
 export const retentionMs = 30_000;
 /** A node notes the time of its writes every 100 ms, and estimates the cluster's time. */
 const precisionMs = 250;
+/** With `perNode`, a restore to a time may omit the writes of this period. */
+const perNodePrecisionMs = 2_000;
 
 type Target = Pick<ReplayOptions, "history" | "revision" | "time">;
 
@@ -30,13 +32,17 @@ export class BackupChecker {
   areTimesRight = true;
   /** True after a forced recovery, whose survivor may lack files. */
   mayLoseFiles = false;
+  readonly #usedClaims = new Map<Site, number>();
   #deletions = 0;
   #deletedHeads = 0;
   readonly #host: SimulatedProcess;
+  readonly #node: number | undefined;
   #files = 0;
 
-  constructor(host: SimulatedProcess) {
+  /** @param node - The member whose own destination this is. */
+  constructor(host: SimulatedProcess, node?: number) {
     this.#host = host;
+    this.#node = node;
   }
 
   get hasDeletions(): boolean {
@@ -94,8 +100,12 @@ export class BackupChecker {
     if (last?.head.history === head.history) {
       expect(head.clusterId, `${site.name} continues the history`).toBe(last.head.clusterId);
       if (last.head.last !== 0) expect(key, "the key of a history").toBe(last.key);
-    } else if (!mayCreate)
-      expect(site.claims--, `${site.name} takes over without a command`).toBeGreaterThan(0);
+    } else if (!mayCreate) {
+      const used = this.#usedClaims.get(site) ?? 0;
+      expect(site.claims, `${site.name} takes over without a command`).toBeGreaterThan(used);
+      this.#usedClaims.set(site, used + 1);
+    }
+    expect(head.node, "the head's node").toBe(this.#node);
     this.owners.set(head.history, (this.owners.get(head.history) ?? new Set<Site>()).add(site));
     this.#namedIndexes.set(head.history, getEnd(head).index);
     this.last = { head, site, key };
@@ -104,7 +114,7 @@ export class BackupChecker {
   /** Restores and checks a state. Resolves to the error if the backup refuses. */
   async restore(destination: BackupDestination, target: Target) {
     const { machine, getState } = createJournal();
-    const path = `/restored-${this.#files++}`;
+    const path = `/restored-${this.#node ?? 0}-${this.#files++}`;
     const options = { ...target, createStateMachine: () => machine };
     const deletions = this.stored.objects.has("head") ? this.#deletions : null;
     const namedIndexes = new Map(this.#namedIndexes);
@@ -126,8 +136,9 @@ export class BackupChecker {
     );
     if (this.areTimesRight) {
       const completeAt = target.time ?? (target.revision === undefined ? info.completeAt : 0);
-      const isComplete = (site: Site) =>
-        state.startsWith(site.getStateAt(completeAt - precisionMs));
+      const isRough = this.#node !== undefined && target.time !== undefined;
+      const omittedMs = isRough ? perNodePrecisionMs : precisionMs;
+      const isComplete = (site: Site) => state.startsWith(site.getStateAt(completeAt - omittedMs));
       expect(owners.some(isComplete), `${label}, but lacks an earlier write`).toBe(true);
       for (const time of [info.createdAt, target.time ?? Infinity])
         expect(writtenAt, `${label}, but has a later write`).toBeLessThan(time + precisionMs);

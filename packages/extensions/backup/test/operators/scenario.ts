@@ -14,14 +14,30 @@ const settleMs = 60_000;
 
 const ignore = (): void => undefined;
 
-/** One seed: clusters share a destination, while an operator acts at random and requests fail. */
+/** Returns the cluster that must continue a destination's history without a claim, if any. */
+function findContinuer({ last, hasDeletions }: BackupChecker): Site | undefined {
+  // A cluster counts as an owner only after its first head is stored. If it crashes during its
+  // first claim and restarts without the share, it backs up locally. Its empty history on the
+  // share then needs a new claim.
+  const hasMoved =
+    last?.head.last === 0 && last.site.localDestinations.some(({ objects }) => objects.size > 0);
+  const mayContinue = !hasDeletions && !hasMoved && last?.key === last?.site.backup.publicKey;
+  return mayContinue ? last?.site : undefined;
+}
+
+/**
+ * One seed: clusters share a destination, while an operator acts at random and requests fail. With
+ * `perNode`, each node ID has a destination, which the clusters' members with that ID share.
+ */
 export class Scenario {
   /** What the operator did, to explain a failure. */
   readonly steps: string[] = [];
   readonly #world;
   readonly #random;
   readonly #operator: SimulatedProcess;
-  readonly #checker: BackupChecker;
+  /** The shared destination, or those of the nodes 1 to 3. */
+  readonly #checkers: BackupChecker[];
+  readonly #isPerNode: boolean;
   readonly #volumes: { site: Site; timeline: Site["timeline"]; images: DiskImage[] }[] = [];
   #sites: Site[] = [];
   #count = 0;
@@ -30,22 +46,25 @@ export class Scenario {
   #violation: unknown;
   readonly #hasFiles: boolean;
 
-  constructor(seed: number) {
+  constructor(seed: number, isPerNode = false) {
     this.#world = createSimulation({ seed, transport: { idleTimeoutMs: 3_000 } });
     this.#random = this.#world.random.fork("operator");
     this.#operator = this.#world.process("operator");
-    this.#checker = new BackupChecker(this.#operator);
+    this.#isPerNode = isPerNode;
+    const nodes = isPerNode ? [1, 2, 3] : [undefined];
+    this.#checkers = nodes.map((node) => new BackupChecker(this.#operator, node));
     this.#faultRate = this.#random.pick([0, 5, 25]);
     this.#hasFiles = seed % 2 === 0;
   }
 
   async run(): Promise<void> {
     const random = this.#random;
-    const first = this.#addSite(random.pick([[1], [1], [1, 2, 3]]));
+    const first = this.#addSite(this.#isPerNode ? [1, 2, 3] : random.pick([[1], [1], [1, 2, 3]]));
     this.#startAll(first);
     await this.#work(random.pick([0, 3_000, 3_000]));
     // Each seed has only some kinds of action, so that those occur often.
-    const actions = Object.entries(this.#actions).filter(() => random.chance(1, 2));
+    const all = { ...this.#actions, ...(this.#isPerNode && this.#perNodeActions) };
+    const actions = Object.entries(all).filter(() => random.chance(1, 2));
     for (let step = 0; step < stepCount; step++) {
       await this.#work(random.pick([50, 500, 2_000, 6_000]));
       const site = random.pick(this.#sites);
@@ -54,10 +73,12 @@ export class Scenario {
         this.steps.push(`${Math.round(this.#world.now())} ms, ${site.name}: ${name}`);
         await act(site, random.pick(site.ids));
       }
-      const owner = this.#checker.last?.site;
+      const owner = this.#pickChecker().last?.site;
       if (owner && !this.#sites.includes(owner) && random.chance(1, 4)) await this.#repair();
       if (random.chance(1, 2)) void this.#restoreAny().catch(this.#violate);
-      await this.#await(this.#checker.checkRetention(2));
+      // A member's own times are doubtful after most faults, so every step tries one.
+      if (this.#isPerNode) await this.#await(this.#restoreAny({ time: this.#pickTime() }));
+      await this.#await(this.#pickChecker().checkRetention(2));
     }
     await this.#checkLiveness();
   }
@@ -103,7 +124,7 @@ export class Scenario {
       site.start(3);
     },
     recover: async (old, id) => {
-      this.#checker.mayLoseFiles = true;
+      for (const checker of this.#checkers) checker.mayLoseFiles = true;
       const site = this.#addSite([id], [old.getProcess(id).disk.durableImage()]);
       if (this.#random.chance(1, 2)) this.#retire(old);
       await this.#await(recoverCluster(site.getOptions(id), site.getProcess(id)).catch(ignore));
@@ -115,7 +136,7 @@ export class Scenario {
       site.start(id);
     },
     "change a clock": (site) => {
-      this.#checker.areTimesRight &&= site.ids.length > 1;
+      for (const checker of this.#checkers) checker.areTimesRight &&= site.ids.length > 1;
       const days = this.#random.pick([-400, -0.001, 0.001, 400]);
       site.getProcess(site.ids[0] as number).stepWallClock(days * 86_400_000);
     },
@@ -125,13 +146,14 @@ export class Scenario {
       site.isUnmounted = false;
     },
     "delete an object": () => {
-      const { objects } = this.#checker.stored;
+      const checker = this.#pickChecker();
+      const { objects } = checker.stored;
       const name = this.#random.pick([
         "head",
         ...[...objects.keys()].slice(-this.#random.pick([4, 100])),
       ]);
       this.steps.push(`deleted ${name}`);
-      this.#checker.deleteObject(name);
+      checker.deleteObject(name);
     },
     claim: (site) => void this.#claim(site)?.catch(ignore),
     "fail all requests": () => {
@@ -142,6 +164,34 @@ export class Scenario {
     },
   };
 
+  readonly #perNodeActions: Record<string, (site: Site, id: number) => unknown> = {
+    "crash a node for a while": (site, id) => site.crash(id),
+    "isolate a node": (site, id) => {
+      const fault = this.#world.network.isolate(site.getProcess(id).name);
+      void this.#sleep(this.#random.pick([1_500, 3_000, 15_000])).then(() => fault.heal());
+    },
+    "lose a backup disk": (_site, id) => {
+      const checker = this.#getChecker(id);
+      for (const name of [...checker.stored.objects.keys()]) checker.deleteObject(name);
+    },
+    "roll the volumes back": (site, id) => {
+      this.#actions["start a copy of the volumes"]?.(site, id);
+      this.#retire(site);
+    },
+  };
+
+  #getChecker(id: number): BackupChecker {
+    return this.#checkers[this.#isPerNode ? id - 1 : 0] as BackupChecker;
+  }
+
+  #pickChecker(): BackupChecker {
+    return this.#getChecker(this.#isPerNode ? this.#random.pick([1, 2, 3]) : 1);
+  }
+
+  #pickTime(): number {
+    return Math.floor(this.#operator.clock.wallTime()) - this.#random.below(retentionMs / 2);
+  }
+
   /** Once faults stop, each cluster is backed up or has the alarm, and a claim always succeeds. */
   async #checkLiveness(): Promise<void> {
     this.steps.push(`${Math.round(this.#world.now())} ms: faults stop`);
@@ -149,35 +199,33 @@ export class Scenario {
     await this.#work(settleMs / 2);
     for (const site of this.#sites) for (const id of site.ids) site.start(id);
     await this.#work(settleMs * 0.75);
-    const { last, hasDeletions } = this.#checker;
-    // A cluster counts as an owner only after its first head is stored. If it crashes during its
-    // first claim and restarts without the share, it backs up locally. Its empty history on the
-    // share then needs a new claim.
-    const hasMoved =
-      last?.head.last === 0 && last.site.localDestinations.some(({ objects }) => objects.size > 0);
-    const mayContinue = !hasDeletions && !hasMoved && last?.key === last?.site.backup.publicKey;
-    await this.#expectOwner(mayContinue ? last?.site : undefined);
+    await this.#expectOwners(this.#checkers.map(findContinuer));
     const claimers = this.#sites.filter((site) => site.leader !== undefined);
     if (claimers.length === 0) return;
     const claimer = this.#random.pick(claimers);
     this.steps.push(`${claimer.name} claims`);
     await this.#await(this.#claim(claimer) as Promise<unknown>);
-    await this.#expectOwner(claimer);
-    await this.#await(this.#checker.checkRetention(10));
+    await this.#expectOwners(this.#checkers.map(() => claimer));
+    for (const checker of this.#checkers) await this.#await(checker.checkRetention(10));
   }
 
-  async #expectOwner(expected: Site | undefined): Promise<void> {
+  /** @param expected - The cluster that must have no alarm, for each destination. */
+  async #expectOwners(expected: readonly (Site | undefined)[]): Promise<void> {
     await this.#work(1_000);
     await this.#await(this.#sleep(settleMs / 3));
-    const restored = await this.#await(this.#checker.restore(this.#checker.stored, {}));
-    for (const site of this.#sites) {
-      const alarms = site.leader?.status().alarms.filter(({ type }) => type.startsWith("backup"));
-      if (alarms === undefined) continue;
-      if (site === expected) expect(alarms, `the alarms of ${site.name}`).toEqual([]);
-      if (alarms.length > 0) continue;
-      expect(this.#checker.last?.site.name, "the only cluster without an alarm").toBe(site.name);
-      if (restored instanceof Error) throw restored;
-      expect(restored.state, `the backup of ${site.name}`).toBe(site.state);
+    for (const [at, checker] of this.#checkers.entries()) {
+      const restored = await this.#await(checker.restore(checker.stored, {}));
+      for (const site of this.#sites) {
+        const writer = site.leader && (this.#isPerNode ? site.nodes.get(at + 1) : site.leader);
+        if (writer === undefined) continue;
+        const name = `node ${writer.id} of ${site.name}`;
+        const alarms = writer.status().alarms.filter(({ type }) => type.startsWith("backup"));
+        if (site === expected[at]) expect(alarms, `the alarms of ${name}`).toEqual([]);
+        if (alarms.length > 0) continue;
+        expect(checker.last?.site.name, `only ${name} has no alarm`).toBe(site.name);
+        if (restored instanceof Error) throw restored;
+        expect(restored.state, `the backup of ${name}`).toBe(site.state);
+      }
     }
   }
 
@@ -194,8 +242,8 @@ export class Scenario {
   async #repair(): Promise<void> {
     this.steps.push(`${Math.round(this.#world.now())} ms: repair`);
     const site = this.#sites.findLast(({ leader }) => leader !== undefined);
-    if (site === undefined)
-      await this.#startRestored(this.#checker.restore(this.#checker.stored, {}));
+    const checker = this.#pickChecker();
+    if (site === undefined) await this.#startRestored(checker.restore(checker.stored, {}));
     else void this.#claim(site)?.catch(ignore);
   }
 
@@ -204,27 +252,36 @@ export class Scenario {
     return site.leader?.claimBackup();
   }
 
-  #restoreAny() {
+  #restoreAny(fixed?: { time: number }) {
     const random = this.#random;
-    const { owners, last } = this.#checker;
+    const checker = this.#pickChecker();
+    const { owners, last } = checker;
     const history = owners.size > 1 && random.chance(1, 4) && random.pick([...owners.keys()]);
-    const target = random.pick([
-      {},
-      { time: Math.floor(this.#operator.clock.wallTime()) - random.below(retentionMs / 2) },
-      { revision: Math.max(1, (last?.head.writer.index ?? 0) - random.below(30)) },
-    ]);
-    const destination = this.#connect(this.#operator, this.#checker.stored);
-    return this.#checker.restore(destination, history ? { ...target, history } : target);
+    const target =
+      fixed ??
+      random.pick([
+        {},
+        { time: this.#pickTime() },
+        { revision: Math.max(1, (last?.head.writer.index ?? 0) - random.below(30)) },
+      ]);
+    const destination = this.#connect(this.#operator, checker.stored);
+    return checker.restore(destination, history ? { ...target, history } : target);
   }
 
   #addSite(ids: readonly number[], images: DiskImage[] = []): Site {
-    const site = new Site(this.#world, `site${this.#count++}`, ids, (process) => {
+    const site = new Site(this.#world, `site${this.#count++}`, ids, (process, id) => {
       const local = site.isUnmounted ? new MemoryDestination() : null;
       if (local !== null) site.localDestinations.push(local);
-      const stored = local ?? this.#checker.watch(site, this.#violate);
+      const stored = local ?? this.#getChecker(id).watch(site, this.#violate);
       const destination = this.#connect(process, stored);
       return {
-        backup: { destination, retentionMs, maxLagMs: 1_000, ...site.backup },
+        backup: {
+          destination,
+          retentionMs,
+          maxLagMs: 1_000,
+          perNode: this.#isPerNode,
+          ...site.backup,
+        },
         trailingEntries: 0,
         tuning: process.random.chance(1, 2) ? hideRaftLimits({ maxCatchUpBytes: 0 }) : {},
       };

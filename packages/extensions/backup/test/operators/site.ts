@@ -27,7 +27,7 @@ export function createJournal(onChange?: () => void) {
 }
 
 /** Called at each start of a node. */
-type GetOptions = (process: SimulatedProcess) => Partial<NodeOptions>;
+type GetOptions = (process: SimulatedProcess, id: number) => Partial<NodeOptions>;
 
 /** A cluster on a network of its own. All sites have the same cluster name, IDs and addresses. */
 export class Site {
@@ -41,7 +41,7 @@ export class Site {
   isUnmounted = false;
   /** What the nodes that started without the share have used in its place. */
   readonly localDestinations: MemoryDestination[] = [];
-  /** How many more histories an operator has told this cluster to start. */
+  /** How many histories an operator has told this cluster to start in each destination. */
   claims = 0;
   readonly #world: World;
   readonly #getOptions: GetOptions;
@@ -73,7 +73,7 @@ export class Site {
 
   getOptions(id: number): NodeOptions {
     const members = this.ids.map((one) => ({ id: one, address: getAddress(one) }));
-    const own = this.#getOptions(this.getProcess(id));
+    const own = this.#getOptions(this.getProcess(id), id);
     return { id, cluster: "test", directory: "/data", members, tickMs: 200, ...own };
   }
 
