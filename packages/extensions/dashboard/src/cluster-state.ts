@@ -22,6 +22,8 @@ export interface MemberRow {
   /** The number of committed entries that the member lacks. */
   readonly lag: number | null;
   readonly disk: NodeStatus["disk"] | null;
+  /** The newest moment of its own backup. Absent without the option `backup.perNode`. */
+  readonly lastBackupAt?: number | null;
   readonly problems: readonly { readonly reason: string; readonly message: string }[];
   /** Why another member cannot reach it. */
   readonly connectionError: string | null;

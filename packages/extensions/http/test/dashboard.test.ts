@@ -56,6 +56,20 @@ describe("/dashboard.json", () => {
     ]);
   });
 
+  it("shows the last backup of each member that has its own", async () => {
+    const [{ node }] = await createIdleHosts().start();
+    const reports = [7_000, null, 9_000].map((lastBackupAt, at) => {
+      const own = at < 2 && { isBackupPerNode: true as const };
+      const status = { ...node.status(), id: at + 1, lastBackupAt, ...own };
+      return { id: status.id, address: null, status };
+    });
+    const { members } = await new Monitor(() => reports, {
+      now: () => 0,
+      wallTime: () => 0,
+    }).read();
+    expect(members.map(({ lastBackupAt }) => lastBackupAt)).toEqual([7_000, null, undefined]);
+  });
+
   it("dates only the events that happened between two close polls", async () => {
     const [{ node }] = await createIdleHosts().start();
     const alarm = { type: "logDiverged", index: 1, message: "Why." } as const;

@@ -10,7 +10,8 @@ import { toBackupSource } from "./backup-source.ts";
 const claimHelp = `
 Use it after a restore, a recovery or a change of the key. The cluster starts a
 new history, and its previous owner stops uploading. Nothing is deleted. It waits
-for the first snapshot, by default for 10 minutes.
+for the first snapshot, by default for 10 minutes. With backup.perNode, every
+member claims its own destination, and keeps a history that it already owns.
 
 Exit codes: 0 success; 1 failure or unknown outcome; 2 invalid input.`;
 

@@ -4,8 +4,13 @@ import type { Command } from "commander";
 import { toAction } from "../command/command.ts";
 import { createNodeConfigOption, readStoppedNodeConfig } from "../config/node-config.ts";
 import { type Output, printResult } from "../terminal/output.ts";
-import { describeBackup, warnOfLostFiles } from "./backup-command.ts";
-import { addMomentOptions, type MomentOptions, withBackupFile } from "./backup-source.ts";
+import { describeAge, describeBackup, getNewestTime, warnOfLostFiles } from "./backup-command.ts";
+import {
+  addMomentOptions,
+  hasMoment,
+  type MomentOptions,
+  withBackupFile,
+} from "./backup-source.ts";
 
 const help = `
 Run this command for every initial member of the new cluster, with the same
@@ -46,11 +51,17 @@ async function restore(
     ...replayed,
     ...(await restoreBackup(path, node)),
   }));
+  const others =
+    info.node === undefined
+      ? "Restore the other initial members with the same backup and moment, then start all of them"
+      : `Restore the other initial members to the same moment from a copy of this backup of node ${info.node}, then start all of them. Members that restore their own backups reject each other`;
   const next =
     node.members?.length === 1
       ? `Start it as the only node of cluster ${node.cluster}, before you list any other node in members`
-      : "Restore the other initial members with the same backup and moment, then start all of them";
-  const text = `Restored the ${describeBackup(info)} into ${node.directory}. ${next}.`;
+      : others;
+  const other = info.node === undefined ? "" : " Another member's backup may be newer.";
+  const age = hasMoment(options) ? "" : `${describeAge(getNewestTime(info))}${other}\n`;
+  const text = `${age}Restored the ${describeBackup(info)} into ${node.directory}. ${next}.`;
   printResult(output, info, text);
   warnOfLostFiles(info, io);
   io.stderr.write(revocationWarning);

@@ -150,6 +150,7 @@ describe("the dashboard in Chromium", () => {
         commitLatency: { count: 0, totalMs: 0 },
         disk: { ...disk, directoryBytes: 200, freeInodes: null },
         members: [1, 2, 3, 4].map((id) => ({ id })),
+        ...{ isBackupPerNode: true, lastBackupAt: id === 2 ? Date.UTC(2030, 5, 15) : null },
       };
       return { id, address: `db-${id}.example:7001`, status: status as never };
     });
@@ -170,6 +171,7 @@ describe("the dashboard in Chromium", () => {
     );
     const widths = "[...document.querySelectorAll('.bar div')].map((bar) => bar.style.width)";
     expect(await page.evaluate(widths)).toEqual(["70%", "90%", "100%"]);
+    await waitFor(page, "#backups", /Node 1\s*–\s*Node 2\s*2030-06-1/);
   });
 });
 

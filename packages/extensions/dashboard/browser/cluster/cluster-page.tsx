@@ -49,6 +49,14 @@ export function ClusterPage({ state }: { readonly state: DashboardState }) {
           {state.members.map(renderVersions)}
         </Grid>
       </section>
+      {state.members.some(({ lastBackupAt }) => lastBackupAt !== undefined) && (
+        <section>
+          <h2>Backups</h2>
+          <Grid id="backups" headings={["Node", "Backed up to"]}>
+            {state.members.map(renderBackup)}
+          </Grid>
+        </section>
+      )}
       <section>
         <h2>Recent elections and alarms</h2>
         <ol id="events">
@@ -107,6 +115,15 @@ function renderVersions({ id, version, release, stateVersion, octopiiVersion }: 
       <td>{release ?? "–"}</td>
       <td>{stateVersion ?? "–"}</td>
       <td>{octopiiVersion ?? "–"}</td>
+    </tr>
+  );
+}
+
+function renderBackup({ id, lastBackupAt }: MemberRow) {
+  return (
+    <tr key={id}>
+      <td>Node {id}</td>
+      <td>{lastBackupAt ? formatTime(lastBackupAt) : "–"}</td>
     </tr>
   );
 }

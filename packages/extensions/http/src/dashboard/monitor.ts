@@ -177,6 +177,7 @@ function toRow(
     appliedIndex: last?.appliedIndex ?? null,
     lag: replicated === null ? null : Math.max(0, committed - replicated),
     disk: last?.disk ?? null,
+    ...(last?.isBackupPerNode && { lastBackupAt: last.lastBackupAt }),
     problems,
     connectionError: responding.map((view) => findIn(view)?.connectionError).find(Boolean) ?? null,
   };
