@@ -19,7 +19,7 @@ export interface FailureLogDependencies {
   readonly level?: "warn" | "error";
 }
 
-/** What a caller, and the replicated log, may be told about a failure. */
+/** The description of a failure that is safe for a caller and for the replicated log. */
 export interface FailureReport {
   /** A sentence for the end of the caller's message. */
   readonly text: string;
