@@ -63,6 +63,8 @@ app.post("/api/orders", async (c) => {
 
 app.put("/api/photos/:product", async (c) => {
   const { product } = c.req.param();
+  // The route reads the body itself, so `upload` cannot see that it is only a part of a file.
+  if (c.req.header("Content-Range")) return refuse(400, "Send the whole photo in one request.");
   const bytes = Buffer.from(await c.req.arrayBuffer());
   const type = findImageType(bytes);
   if (!type) return refuse(415, "The file is not a PNG, JPEG or WebP image.");

@@ -2,7 +2,7 @@
 
 import { describe, expect, it, vi } from "vitest";
 import { defineStateMachine, isFileRef } from "../../src/index.ts";
-import { getExecutorHooks } from "../../src/types/executor-hooks.ts";
+import { type ExecutorHooks, getExecutorHooks } from "../../src/types/executor-hooks.ts";
 import { forged, notFound } from "./album.ts";
 import { startFiles } from "./support.ts";
 
@@ -45,13 +45,14 @@ async function startWiki(rowCount = 0) {
   await cluster.agreeOnLeader();
   const client = wiki.client(node(1));
   await run(client.fill(rowCount));
+  const getHooks = (id: number) => getExecutorHooks(cluster.machine(id)) as ExecutorHooks;
   return {
     ...cluster,
+    getHooks,
     client,
     upload: (text: string) => run(node(1).files.upload(Buffer.from(text))),
     exists: async (ref: string) => (await run(node(1).files.stat(ref))) !== undefined,
-    spyOnScans: () =>
-      vi.spyOn(getExecutorHooks(cluster.machine(1))?.files as { scan(): unknown }, "scan"),
+    spyOnScans: () => vi.spyOn(getHooks(1).files, "scan"),
   };
 }
 
@@ -120,11 +121,11 @@ describe.each([0, 20_000])("with %i other rows", (rowCount) => {
   });
 
   it("refuses a flood of forged references with at most one scan, and no retry", async () => {
-    const { run, world, client, upload, machine, spyOnScans } = await startWiki(rowCount);
+    const { run, world, client, upload, getHooks, spyOnScans } = await startWiki(rowCount);
     await run(client.save([0, await upload("a")]));
     await world.runFor(8_000);
     const scan = spyOnScans();
-    const execute = vi.spyOn(getExecutorHooks(machine(1)) as { execute(): unknown }, "execute");
+    const execute = vi.spyOn(getHooks(1), "execute");
     const calls = Array.from({ length: 200 }, (_, id) => [
       client.save([id + 1, `See ${forge(id)}`]).catch(({ code }) => code),
       client.comment([id + 1, `See ${forge(id + 200)}`]),
@@ -137,12 +138,12 @@ describe.each([0, 20_000])("with %i other rows", (rowCount) => {
 });
 
 it("scans a large state after an election, so that no command waits for that", async () => {
-  const { run, world, node, client, upload, machine } = await startWiki(20_000);
+  const { run, world, node, client, upload, getHooks } = await startWiki(20_000);
   await upload("unused");
   await world.runFor(8_000);
   await run(node(1).transferLeadership(2));
   await world.runFor(3_000);
-  const execute = vi.spyOn(getExecutorHooks(machine(2)) as { execute(): unknown }, "execute");
+  const execute = vi.spyOn(getHooks(2), "execute");
   await expect(run(client.save([1, `See ${forged}`]))).rejects.toMatchObject(notFound);
   expect(execute).toHaveBeenCalledTimes(1);
 });

@@ -67,7 +67,9 @@ it("scans a million rows and uploads in short turns", { timeout: 600_000 }, asyn
   };
   const times = [readCpuMs()];
   const timer = setInterval(() => times.push(readCpuMs()), 1);
-  const counts = await collector.purge({ timeoutMs: 600_000 }).finally(() => clearInterval(timer));
+  const counts = await collector
+    .purge(false, { timeoutMs: 600_000 })
+    .finally(() => clearInterval(timer));
   times.push(readCpuMs());
   const turns = times.slice(1).map((time, at) => time - (times[at] as number));
   const [totalMs, maxMs] = [turns.reduce((a, b) => a + b), Math.max(...turns)].map(Math.round);

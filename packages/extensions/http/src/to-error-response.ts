@@ -38,7 +38,8 @@ const errorStatuses: ReadonlyMap<unknown, number> = new Map([
  *   409. `data.retryAfterMs` sets `Retry-After`. The data of `UNIQUE_VIOLATION` has only the
  *   `table` and the `index`. A bigint becomes a string, and a set, a map or a typed array an array.
  * - Invalid input or JSON has 400 or 413, with a `message`.
- * - A file that does not exist has 404, and one that must not be replaced has 409.
+ * - A file that does not exist has 404, and one that must not be replaced has 409. If a command
+ *   stored references without a file, `refs` lists them.
  * - A call that may succeed later or on another node has 503, or 507 if the store is full. Unless
  *   its `outcome` is `failed`, a command may have been applied, so repeat it with the same
  *   idempotency key.
@@ -108,7 +109,11 @@ function findResponse(
   if (status === undefined) return undefined;
   // The message of a server's error can name hosts and paths.
   const body = { code, outcome, ...(status < 500 && { message }), ...pickErrorId(error) };
-  return Response.json(body, { status });
+  // A page needs to know which of its files to upload again. These references have no file.
+  const { refs } = objectOrEmpty(objectOrEmpty(error).details);
+  return Response.json(code === "OCTOPII_CORE_FILE_NOT_FOUND" ? { ...body, refs } : body, {
+    status,
+  });
 }
 
 /**

@@ -4,6 +4,7 @@ import { StoreError, StoreRejection } from "@octopii/store";
 import { HTTPException } from "hono/http-exception";
 import { describe, expect, it } from "vitest";
 import { toErrorResponse } from "../src/index.ts";
+import { album } from "./files/support.ts";
 
 const createNestException = (content: unknown, status: unknown) => ({
   initMessage: () => undefined,
@@ -90,4 +91,12 @@ describe("toErrorResponse", () => {
   it("keeps the response of Hono's own errors", () => {
     expect(toErrorResponse(new HTTPException(403)).status).toBe(403);
   });
+});
+
+it("lists the references of a command that have no file", async () => {
+  const ref = `octopii-file-${"0".repeat(64)}`;
+  const saving = album.testClient().setPhoto({ id: "a", photo: ref });
+  const response = toErrorResponse(await saving.catch((error: unknown) => error));
+  expect(response.status).toBe(404);
+  expect(await response.json()).toMatchObject({ refs: [ref] });
 });
