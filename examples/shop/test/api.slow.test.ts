@@ -93,6 +93,9 @@ test("refuses an upload that is no photo or is too large, and stores nothing", a
       message: "The file is not a PNG, JPEG or WebP image.",
     });
   }
+  const headers = { "Content-Range": "bytes 0-99/200" };
+  const part = { method: "PUT", headers, body: createPhoto(100) };
+  expect(await read(fetch(`${shop.url}/api/photos/coffee`, part))).toMatchObject({ status: 400 });
   expect(await read(putPhoto(shop.url, "coffee", createPhoto(10_000_001)))).toEqual({
     status: 413,
     message: "The limit is 10 MB.",
