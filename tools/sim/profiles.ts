@@ -35,6 +35,7 @@ interface ServiceProfile extends Profile {
     | "order"
     | "uploads"
     | "bank"
+    | "storeUploads"
     | "locks"
     | "crashes"
     | "overload"
@@ -494,6 +495,13 @@ const definitions: Readonly<Record<string, ServiceProfile>> = {
     ...fileProfile,
     summary: "uploads of a typed machine, with a migration and forced recovery",
     service: "uploads",
+    vary: drawUploadFaults,
+  },
+  "store-uploads": {
+    ...fileProfile,
+    summary: "uploads in a store's rows, jobs and timers, with imports",
+    service: "storeUploads",
+    faults: [...fileProfile.faults, ...storeFaults],
     vary: drawUploadFaults,
   },
   "store-files": {

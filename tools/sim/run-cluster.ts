@@ -19,6 +19,7 @@ import { lockService } from "./workloads/lock-service.ts";
 import { orderService } from "./workloads/order/order-service.ts";
 import { overloadService } from "./workloads/overload-service.ts";
 import { standaloneServerHost } from "./workloads/standalone-server.ts";
+import { storeUploadService } from "./workloads/store-uploads/store-upload-service.ts";
 import { tableService } from "./workloads/table-service.ts";
 import { typedMapService } from "./workloads/typed/typed-map-service.ts";
 import { typedService } from "./workloads/typed/typed-service.ts";
@@ -47,6 +48,7 @@ const services = {
   typed: typedService,
   order: orderService,
   uploads: uploadService,
+  storeUploads: storeUploadService,
   deploys: deployService,
 };
 
@@ -88,7 +90,10 @@ export async function runCluster(options: ClusterRunOptions): Promise<ClusterRun
   };
   const upgraded = isUpgraded ? withUpgrade(base, createRandom(`${options.seed}/upgrade`)) : base;
   const plain = hasFiles ? withFiles(upgraded, createRandom(`${options.seed}/files`)) : upgraded;
-  const random = drawBackup(options.seed, hasFiles || service === "uploads");
+  const random = drawBackup(
+    options.seed,
+    hasFiles || service === "uploads" || service === "storeUploads",
+  );
   // Only core has backups, and the checks of a flood allow for no other load.
   if (random === null || service === "overload" || isStandalone)
     return runService(options, plan, plain);

@@ -154,6 +154,22 @@ it.each([
       "upgrade: command of version 3",
     ],
   ],
+  [
+    "store-uploads",
+    [
+      "stored",
+      "stored by a timer or a job",
+      "uploaded by a job",
+      "expired",
+      "deleted",
+      "purged",
+      "imported",
+      "reverted",
+      "FILE_MISSING",
+      "migrated",
+      "restored",
+    ].map((mark) => `store uploads: ${mark}`),
+  ],
   ["store-rows", ["damaged rows repaired"]],
   ["store-tables", ["duplicate fixed", "index build resumed", "index removed"]],
   [
