@@ -139,6 +139,7 @@ it.for(["typed", "store", "lmdb"])(
       await cluster.lead(1);
       await expectNewValues([oldClient, newClient, ...cluster.nodes]);
       await exchangeFiles();
+      if (kind !== "typed") await files.expectNoUploads(cluster.getNode(1), [2, 3]);
       await expectRestore(oldRelease, await takeBackup(1));
       await expectRestore(oldRelease, await waitForContinuousBackup());
     });
@@ -160,6 +161,7 @@ it.for(["typed", "store", "lmdb"])(
       await cluster.lead(3);
       await expectNewValues([oldClient, newClient, ...cluster.nodes]);
       await exchangeFiles();
+      if (kind !== "typed") await files.expectNoUploads(cluster.getNode(1), [3]);
       await cluster.verify();
       expect(await cluster.listVersions()).toEqual([3, 3, 3]);
       await crashDuringBursts(3, 1);
@@ -174,6 +176,7 @@ it.for(["typed", "store", "lmdb"])(
         async () => (await cluster.listVersions()).join() === "4,4,4",
       );
       await expectNewValues([oldClient, newClient]);
+      if (kind !== "typed") await files.expectUploads(cluster.nodes, oldClient);
       await exchangeFiles();
     });
     await runPhase("a leader of the new version crashes under both clients", async () => {

@@ -17,6 +17,24 @@ export class FileLoad {
     await Promise.all(callers.map((caller) => this.expectFiles(caller, names)));
   }
 
+  /** Checks that a new node of a store refuses uploads, and names the members that are old. */
+  async expectNoUploads(node: ReleaseProcess, oldIds: readonly number[]): Promise<void> {
+    await expect(node.call("upload", randomBytes(100), { timeoutMs: 3_000 })).rejects.toThrow(
+      `cluster version 4. These members are down or run an older release of Octopii: ${oldIds.join(", ")}.`,
+    );
+  }
+
+  /** Checks that a store takes an upload, which `client` stores, and refuses a forged reference. */
+  async expectUploads(nodes: readonly ReleaseProcess[], client: ReleaseProcess): Promise<void> {
+    const bytes = randomBytes(200_000);
+    const ref = await (nodes[0] as ReleaseProcess).call<string>("upload", bytes);
+    await client.call("setNote", ref);
+    const forged = `octopii-file-${"0".repeat(64)}`;
+    await expect(client.call("setNote", forged)).rejects.toThrow("FILE_NOT_FOUND");
+    for (const node of nodes)
+      expect(await node.call("hashFiles", [ref])).toEqual([hash("sha256", bytes)]);
+  }
+
   /** @param names - Default: every file that has been put. */
   async expectFiles(reader: ReleaseProcess, names = [...this.#hashes.keys()]): Promise<void> {
     const found = await reader.call<string[]>("hashFiles", names);

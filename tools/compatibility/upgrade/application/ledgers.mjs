@@ -65,6 +65,7 @@ const bindStore = (target) => ({
   getNote: target.queries.getNote,
   count: target.queries.count,
   read: target.queries.read,
+  files: target.files,
   async *followCount() {
     for await (const { result } of target.live.count()) yield result;
   },

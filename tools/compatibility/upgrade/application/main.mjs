@@ -39,6 +39,9 @@ const operations = {
   getNote: async () => describe(await ledger.getNote(undefined, patient)),
   putFile: (name, bytes) => ledger.files.put(name, bytes, patient),
 
+  upload: (bytes, options) => ledger.files.upload(bytes, options),
+  setNote: (note) => ledger.setNote(note, patient),
+
   async hashFiles(names) {
     const hashes = [];
     for (const name of names)
