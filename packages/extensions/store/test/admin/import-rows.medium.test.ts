@@ -55,7 +55,11 @@ async function start() {
     connectAs,
     touch: (key: string) => run(follower().commands.touch(key)),
     issue: () => run(follower().commands.issue()),
-    read: async (table: string, key: Key) => (await run(admin.get(table, key)))?.value,
+    async read(table: string, key: Key) {
+      // An operator reads the stored row, to which a backfill writes the defaults after an import.
+      await world.runFor(100);
+      return (await run(admin.get(table, key)))?.value;
+    },
     write: (...batch: Parameters<typeof toBatch>) => run(admin.importRows(toBatch(...batch))),
     check: async (...batch: Parameters<typeof toBatch>) =>
       (await run(admin.checkImport(toBatch(...batch)))).map((one) => one.code ?? one.outcome),
