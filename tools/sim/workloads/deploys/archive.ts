@@ -5,6 +5,7 @@ import {
   type Table,
   table,
 } from "../../../../packages/extensions/store/src/index.ts";
+import { readSchema } from "../../../../packages/extensions/store/src/schema/stored-schema.ts";
 import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.ts";
 import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.ts";
 import { readRows } from "../../../../packages/testkit/simulator/src/store/stored-rows.ts";
@@ -64,16 +65,17 @@ export class ArchiveChecker {
 
   /**
    * Call it once for each entry.
-   * @param serving - The code of the stored version, unless a migration is running.
+   * @param writer - The code of the leader that wrote the entry.
    * @throws {OracleViolation} `migration`.
    */
-  check(rows: EngineReader, term: number, serving: Build | undefined): void {
+  check(rows: EngineReader, writer: Build, term: number): void {
     const pass = findUnfinishedPass(rows);
     if (this.#last.pass !== null && term !== this.#last.term)
       sometimes(`deploy: failover while ${this.#last.pass}`);
     this.#last = { pass, term };
-    if (serving === undefined) return;
-    const expected = String(listConversions(serving));
+    const schema = readSchema(rows);
+    if (schema?.version !== writer.version || schema.cursor !== undefined) return;
+    const expected = String(listConversions(writer));
     for (const [key, { converted }] of readRows<ArchiveRow>(rows, "archive"))
       if (String(converted) !== expected)
         throw new OracleViolation(

@@ -157,10 +157,8 @@ export function deployService(plan: ClusterPlan, seed: number): SimulatedService
     checkState: (_db, rows, crash) => archive.maybeCrash(rows, crash),
     checkEntry: (rows, writer, term) => {
       runner.check();
-      const schema = readSchema(rows);
-      storedVersion = schema?.version ?? 0;
-      const isServing = writer.version === storedVersion && schema?.cursor === undefined;
-      archive.check(rows, term, isServing ? writer.build : undefined);
+      storedVersion = readSchema(rows)?.version ?? 0;
+      archive.check(rows, writer.build, term);
       checker.check(rows, startedOperations);
     },
     findUnfinished: (_db, node, rows) =>
