@@ -18,11 +18,16 @@ import type { FileInfo, PutOptions } from "../../types/files.ts";
 import type { FileParts } from "./collect-majority.ts";
 import type { FilePutter } from "./file-putter.ts";
 
+/** The longest that a read waits for the confirmation before it. It covers one data center. */
+const maxGatherMs = 5;
+
 /** Runs the calls on files that are made on this node, or sent to it by a client. */
 export class NodeFiles implements FileBackend {
   readonly #parts: FileParts;
   readonly #putter: FilePutter;
   readonly #isRemote: boolean;
+  /** Resolves when the running confirmation ends, or has taken {@link maxGatherMs}. */
+  #confirming: Promise<void> | undefined;
 
   constructor(parts: FileParts, putter: FilePutter, isRemote: boolean) {
     this.#parts = parts;
@@ -167,13 +172,28 @@ export class NodeFiles implements FileBackend {
     return this.#parts.calls.createRetryContext({ ...limits, retry: !this.#isRemote });
   }
 
+  /**
+   * A confirmation costs the members more CPU time than a small download does, and Raft shares one
+   * only among the reads of one turn. As in etcd, the reads that arrive during a confirmation
+   * therefore wait for its end, and then share the next. They cannot use the running one, which may
+   * miss a write that ended before they began.
+   */
   async #catchUp({ consistency }: FileRequest, limits: AttemptLimits): Promise<FileCatalog> {
-    const { group, calls } = this.#parts;
+    const { group, calls, scheduler } = this.#parts;
     if (!calls.isAccepting) throw closedNodeError();
     group.expectConsistentLog();
     if (consistency === "stale") return group.stateMachine.files;
-    if (this.#isRemote) await readIndexForClient(group.raft, limits);
-    else await group.raft.readIndex({ lease: consistency === "lease", ...limits });
+    const lease = consistency === "lease";
+    if (this.#confirming !== undefined && !lease) await this.#confirming;
+    const confirmed = this.#isRemote
+      ? readIndexForClient(group.raft, limits)
+      : group.raft.readIndex({ lease, ...limits });
+    const end = (): void => {
+      this.#confirming = undefined;
+    };
+    if (!lease)
+      this.#confirming ??= settlesWithin(confirmed, maxGatherMs, scheduler).then(end, end);
+    await confirmed;
     return group.stateMachine.files;
   }
 }
