@@ -212,7 +212,8 @@ export class Permissions {
     if (denial !== null) throw denial;
     const role = this.#getRole(peer);
     if (allowsClients || admins.includes(role) || attachedPeers.has(peer)) return;
-    const remedy = "Pass allowFileClients: true to createNode(), or use an admin certificate.";
+    const remedy =
+      "Pass allowFileClients: true in the dependencies of createNode() or startNode(), or use an admin certificate.";
     throw createDeniedError(peer, role, operation, remedy);
   }
 

@@ -38,7 +38,7 @@ const maxReportedRefs = 10;
 /** Fails a command, and leaves its idempotency key unused, so that a retry can upload again. */
 export class MissingUploadError extends Error {
   readonly code = "OCTOPII_CORE_FILE_NOT_FOUND";
-  /** Only these have the whole references. An application may store a message, but not a dead one. */
+  /** Only these have the whole references, so that a command can store the message. */
   readonly details: { readonly refs: readonly string[] };
 
   constructor(refs: readonly string[]) {
@@ -55,7 +55,7 @@ interface UploadCheck {
   readonly allowMissingFiles: boolean;
   /** Whether the reference has a file whose delete has not been proposed. */
   isUsable(ref: string): boolean;
-  /** Returns those of `refs` that the state lacks. It is called only for references without a file. */
+  /** Returns those of `refs` that the state lacks. It gets only references without a file. */
   omitStored(refs: readonly string[]): readonly string[];
 }
 

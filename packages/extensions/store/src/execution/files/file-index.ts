@@ -14,9 +14,9 @@ const storeUploadsVersion = 4;
 const entriesPerStep = 2_000;
 
 /**
- * The system tables whose references keep a file: the inputs of jobs and timers, their other fields,
- * and a migration's cursor. Recorded results and the history are left out. They would keep the file
- * of a deleted row, and make commands accept its reference after the file is gone.
+ * The system tables whose references keep a file: the inputs of jobs and timers, their other
+ * fields, and a migration's cursor. Recorded results and the history are left out. They would keep
+ * the file of a deleted row, and make commands accept its reference after the file is gone.
  */
 const searchedTables = /^\$(?:taskInputs|jobs|tasks|migration)\0/;
 /**

@@ -7,8 +7,8 @@ import { countRows, type EngineReader } from "../../data/engine/engine.ts";
 // count, stays correct beside rows that were written before the index existed.
 //
 // An entry's key is the reference followed by a hash of the row's key, both in base64. Deleting it
-// then takes 77 bytes of a log entry, as many as the reference has in its row, so a row that fits in
-// a log entry can also be deleted. Its value is the row's hash for `RowFilter`.
+// then takes 77 bytes of a log entry, as many as the reference has in its row, so a row that fits
+// in a log entry can also be deleted. Its value is the row's hash for `RowFilter`.
 const refsTable = "$refs";
 const [firstKey, endKey] = getPrefixRange(refsTable);
 /** The table's name and the tag of a string precede the reference. */

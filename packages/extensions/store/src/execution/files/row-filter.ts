@@ -9,9 +9,9 @@ const bitCount = 1 << 24;
 const entriesPerStep = 512;
 
 /**
- * A Bloom filter of the rows that have entries in `$refs`, in the leader's memory. To remove a row's
- * entries, a write must read and search the value that it replaces, which can cost a third as much
- * as the write itself. Most rows have no reference, and this filter spares them that read.
+ * A Bloom filter of the rows that have entries in `$refs`, in the leader's memory. To remove a
+ * row's entries, a write must read and search the value that it replaces, which can cost a third as
+ * much as the write itself. Most rows have no reference, and this filter spares them that read.
  *
  * It never omits a row that has an entry, as long as every entry that it does not load passes
  * through {@link add}. Its owner therefore replaces it when rows change in any other way.
