@@ -240,7 +240,7 @@ export class SchemaMigrator implements Rollout {
     const { cluster, reads } = this.#parts;
     const { leader } = cluster;
     if (leader === null || leader === cluster.id) return this.#getController().isBlocked;
-    // The TTLs follow the recorded manifests, so the trial waits until this node has applied its own.
+    // The TTLs follow the recorded manifests, so the trial waits for that of this node.
     await this.#announce(leader);
     const { version, isBlocked } = await this.fetchReport(leader);
     if (version === this.release.version && isBlocked === false) return false;

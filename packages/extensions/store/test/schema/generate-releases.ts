@@ -42,7 +42,7 @@ export class ReleaseGenerator {
   constructor(random: SeededRandom, length: number) {
     this.#random = random;
     for (let release = 1; release <= length; release++) {
-      if (release > 1 && random.chance(2, 5)) this.#addVersion(`f${release}`);
+      if (release > 1 && random.chance(1, 3)) this.#addVersion(`f${release}`);
       else if (release > 1) this.#changeWithinVersion(`f${release}`);
       this.releases.push(define(toTable(this.#shape), release, ...this.#migrations));
     }
@@ -54,7 +54,7 @@ export class ReleaseGenerator {
     const { fields, indexes } = shape;
     const name = random.pick([...fields.keys()]);
     const isRemovable = fields.get(name) === undefined && name !== this.#writtenField;
-    const change = random.pick(["default", "default", "index", "unique", "ttl", "remove"]);
+    const change = random.pick(["default", "default", "index", "unique", "ttl", "ttl", "remove"]);
     if (change === "index" || change === "unique") {
       const field = change === "index" ? name : "id";
       if (!indexes.delete(field)) indexes.add(field);
@@ -76,9 +76,10 @@ export class ReleaseGenerator {
     const [random, shape] = [this.#random, this.#shape];
     const { fields, indexes } = shape;
     const from = toTable(shape);
-    const [name, fallback] = random.pick([...fields]);
+    // The newest fields are the likeliest to have a default that the rows lack.
+    const [name, fallback] = random.pick([...fields].slice(random.chance(3, 4) ? -1 : 0));
     const hasIndex = indexes.has(name);
-    const change = random.pick(["rename", "unit", "fold", "forget", "delete", "ttl"]);
+    const change = random.pick(["rename", "unit", "fold", "forget", "delete", "ttl", "ttl"]);
     let toRow = (row: Row): Row => row;
     this.#writtenField = undefined;
     if (change === "rename" || change === "fold") {
@@ -92,7 +93,7 @@ export class ReleaseGenerator {
       toRow = (row) => ({ ...row, [name]: 100 * row[name] });
     } else if (change === "forget" && fields.size > 1) this.#remove(name);
     else if (change === "delete") toRow = (row) => ((row.id + row[name]) % 5 === 0 ? missing : row);
-    else shape.ttlMs = random.pick([undefined, dayMs, 3 * dayMs]);
+    else shape.ttlMs = random.pick([undefined, dayMs, dayMs, 3 * dayMs]);
 
     const converted: number[] = [];
     const record = (row: Row): Row => {
