@@ -23,7 +23,7 @@ const privateFiles = [".env", "secret.env", "aws.env", "shop.secret", "web.key",
 const programs = {
   ssh: `export HOST=$ROOT/\${1##*.}; shift
     unset OCTOPII_SECRET_FILE OCTOPII_MEMBERS
-    exec sh -c "$(echo "$*" | sed -E "s# (/opt/|/etc/)# $HOST\\1#g")"`,
+    exec sh -c "$(echo "$*" | sed -E "s#([ =])(/opt/|/etc/|/mnt/)#\\1$HOST\\2#g")"`,
   rsync: `target=\${!#}; host=\${target%%:*}; host=$ROOT/\${host##*.}; folder=$host\${target#*:}
     "${rsync}" "\${@:1:$#-1}" "$folder"
     sed -Ei "s#/(etc|opt|var)/#$host&#g" "$folder/create-service.sh"`,
@@ -41,6 +41,7 @@ const programs = {
     ln -sfn "$ROOT/project/node_modules" node_modules`,
   useradd: "",
   chown: "",
+  mountpoint: "",
   systemctl: controlService,
 };
 
@@ -82,7 +83,7 @@ async function followPage(template: Template, { skip }: TestContext): Promise<vo
   if (startsNodes) for (const port of ports) expect(stdout).toContain(`127.0.0.1:${port}`);
   const onEachHost = (step: string) => ids.map((id) => `${step} ${id}`);
   const check = template === "starter" ? ["check"] : [];
-  const setUp = ["install", "enable", ...(hasToken ? ["restart"] : [])].flatMap(onEachHost);
+  const setUp = ["install", "enable", "restart", ...(hasToken ? ["restart"] : [])].flatMap(onEachHost);
   const deploy = [...check, ...onEachHost("install"), ...onEachHost("restart")];
   const failedDeploy = [...check, "install 1", "install 2"];
   const refusedDeploy = [...check, ...onEachHost("install")];
@@ -93,7 +94,10 @@ async function followPage(template: Template, { skip }: TestContext): Promise<vo
     ...refusedDeploy,
   ]);
   const token = hasToken ? read("myapp-admin.env") : "";
-  expect(read("1/etc/myapp/env").replaceAll(join(root, "1"), "")).toBe(getCode("ini") + token);
+  const backup = "OCTOPII_BACKUP=/mnt/backup/myapp\nOCTOPII_BACKUP_PER_NODE=true\n";
+  expect(read("1/etc/myapp/env").replaceAll(join(root, "1"), "")).toBe(getCode("ini") + backup + token);
+  for (const id of ids)
+    expect(existsSync(join(root, `${id}/mnt/backup/myapp/head`))).toBe(startsNodes);
   if (hasToken) {
     expect(token).toMatch(/^ADMIN_TOKEN=.{36}\n$/);
     expect(statSync(join(root, "1/etc/myapp/env")).mode & 0o777).toBe(0o600);
