@@ -155,7 +155,7 @@ function listLongModeParts(directory: string): Part[] {
     ...splitSeeds("disk-errors", 8, "packages/core/test/storage/disk-errors.slow.test.ts"),
     ...splitSeeds("sequences", 2, "packages/extensions/store/test/open/sequences"),
     ...splitSeeds("backup", 2, "packages/extensions/backup/test/operators"),
-    createPart("tutorial", "tools/docs/test/deploy-tutorial"),
+    createPart("tutorial", "tools/docs/test/deploy-tutorial", "integration/per-node-backup"),
   ];
 }
 

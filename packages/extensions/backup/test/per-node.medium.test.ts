@@ -175,7 +175,7 @@ describe("a claim", () => {
 
   it("needs the permission claimBackup on a single member too", async () => {
     const { world, run } = await startPerNode();
-    const claim = (role: string) => {
+    const claim = (role: "admin" | "read-write") => {
       const host = world.process(role, { identity: { ...adminIdentity.identity, role } });
       const client = createClient({ addresses: [getAddress(1)] }, getSystem(host));
       return run(client.call(claimOwnBackupMethod, undefined));
