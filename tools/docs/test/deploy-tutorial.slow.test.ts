@@ -83,7 +83,9 @@ async function followPage(template: Template, { skip }: TestContext): Promise<vo
   if (startsNodes) for (const port of ports) expect(stdout).toContain(`127.0.0.1:${port}`);
   const onEachHost = (step: string) => ids.map((id) => `${step} ${id}`);
   const check = template === "starter" ? ["check"] : [];
-  const setUp = ["install", "enable", "restart", ...(hasToken ? ["restart"] : [])].flatMap(onEachHost);
+  const setUp = ["install", "enable", "restart", ...(hasToken ? ["restart"] : [])].flatMap(
+    onEachHost,
+  );
   const deploy = [...check, ...onEachHost("install"), ...onEachHost("restart")];
   const failedDeploy = [...check, "install 1", "install 2"];
   const refusedDeploy = [...check, ...onEachHost("install")];
@@ -95,7 +97,9 @@ async function followPage(template: Template, { skip }: TestContext): Promise<vo
   ]);
   const token = hasToken ? read("myapp-admin.env") : "";
   const backup = "OCTOPII_BACKUP=/mnt/backup/myapp\nOCTOPII_BACKUP_PER_NODE=true\n";
-  expect(read("1/etc/myapp/env").replaceAll(join(root, "1"), "")).toBe(getCode("ini") + backup + token);
+  expect(read("1/etc/myapp/env").replaceAll(join(root, "1"), "")).toBe(
+    getCode("ini") + backup + token,
+  );
   for (const id of ids)
     expect(existsSync(join(root, `${id}/mnt/backup/myapp/head`))).toBe(startsNodes);
   if (hasToken) {

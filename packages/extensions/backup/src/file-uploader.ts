@@ -35,6 +35,8 @@ const maxWaitingFiles = 2_000;
 const retryDelayMs = 500;
 /** A deleted file counts as lost after a minute in which a member that may have it is down. */
 const maxDeletedAttempts = 120;
+/** With `perNode`, that member uploads the file itself, so this backup need not wait for it. */
+const maxPerNodeDeletedAttempts = 4;
 
 interface Upload {
   /** False while the file is only staged. */
@@ -148,6 +150,7 @@ export class FileUploader {
   async #retry(file: FileContent, upload: Upload): Promise<void> {
     const { files, dependencies } = this.#node;
     const slots = file.size > maxSmallBytes ? this.#large : this.#small;
+    const maxAttempts = this.#isPerNode ? maxPerNodeDeletedAttempts : maxDeletedAttempts;
     let deletedAttempts = 0;
     let refusals = 0;
     while (!this.#signal.aborted && this.#uploads.get(file.id) === upload) {
@@ -160,7 +163,7 @@ export class FileUploader {
         if (isNeeded) {
           if (files.get(file.id) === undefined) deletedAttempts++;
           const isLost = getErrorCode(failure.error) === "OCTOPII_CORE_FILE_LOST";
-          if (isLost || deletedAttempts > maxDeletedAttempts) return await this.#recordLoss(file);
+          if (isLost || deletedAttempts > maxAttempts) return await this.#recordLoss(file);
           const problem = `cannot read the file ${file.id}: ${getErrorMessage(failure.error)}`;
           this.#onError(new Error(problem, { cause: failure.error }));
         }

@@ -24,3 +24,11 @@ it.each([
   for (; now <= 2_000; now += 100) moments.recordApplied(node);
   expect(moments.describe(1).time).toBe(expected);
 });
+
+it("keeps the oldest barrier for the entries whose moments it forgets", () => {
+  const moments = new AppliedMoments({ now: () => 0, wallTime: () => 0 });
+  for (const index of [1, 2, 3, 4])
+    moments.record({ index, time: index * 9_000, completeAt: index * 9_000 - 500, revision: null });
+  moments.dropBefore(4);
+  expect(moments.find(1)).toMatchObject({ time: 27_000, completeAt: 8_500 });
+});

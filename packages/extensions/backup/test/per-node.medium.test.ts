@@ -56,7 +56,7 @@ describe("a member's own backup", () => {
     const time = await cluster.mark();
     await cluster.run(leader.files.delete("brief"));
     await cluster.waitForBackup();
-    await cluster.world.runFor(90_000);
+    await cluster.world.runFor(30_000);
     await cluster.start(id);
     await cluster.waitForBackup();
     const { revision, files } = await cluster.read(leader.id).replay({ time });
@@ -77,12 +77,44 @@ describe("a member's own backup", () => {
     await cluster.mark();
     for (const node of cluster.nodes) await cluster.run(client.purgeLogAt(getAddress(node.id)));
     // The purge has waited for each member's own upload.
-    expect(await cluster.read(cluster.leader().id).list()).toMatchObject([{ ranges: [{}] }]);
+    for (const other of others(id))
+      expect((await cluster.read(other).replay({ time })).rows.size).toBe(2);
     await cluster.start(id);
     await cluster.waitForBackup();
     await expect(cluster.read(id).replay({ time })).rejects.toThrow(tryAnother);
     expect(await cluster.read(id).list()).toMatchObject([{ ranges: [{}, {}] }]);
     expect((await cluster.read(id).replay()).rows.size).toBe(3);
+  });
+
+  it("abandons the upload of a file that was deleted within a gap", async () => {
+    const cluster = await startPerNode({ trailingEntries: 0 });
+    const { id } = cluster.follower();
+    const leader = cluster.leader();
+    let attempts = 0;
+    cluster.getDisk(id).before = (operation, name) => {
+      if (operation !== "put" || !name.includes("/files/")) return;
+      attempts++;
+      throw new Error("EIO");
+    };
+    await cluster.run(leader.files.put("brief", large));
+    await cluster.within(() => attempts > 0);
+    const fault = cluster.world.network.isolate(`n${id}`);
+    await cluster.run(leader.files.delete("brief"));
+    await cluster.mark();
+    await cluster.waitForBackup(others(id));
+    const host = cluster.world.process("client", adminIdentity);
+    const client = createClient({ addresses: others(id).map(getAddress) }, getSystem(host));
+    for (const other of others(id)) await cluster.run(client.purgeLogAt(getAddress(other)));
+    fault.heal();
+    await cluster.waitForBackup();
+    await cluster.mark();
+    await cluster.waitForBackup();
+    // The request that was running has a few retries left.
+    await cluster.world.runFor(30_000);
+    const before = attempts;
+    await cluster.world.runFor(30_000);
+    expect(attempts).toBe(before);
+    expect(await cluster.read(id).list()).toMatchObject([{ ranges: [{}, {}] }]);
   });
 
   it("refuses the writes of a cluster whose data volumes were rolled back", async () => {
@@ -123,7 +155,7 @@ describe("a member's own backup", () => {
     const { id } = cluster.follower();
     cluster.getProcess(id).disk.stall(30_000);
     await cluster.write(1);
-    await cluster.within(() => cluster.getAlarm(id)?.includes("ms behind"));
+    await cluster.within(() => cluster.getAlarm(id)?.includes("has not caught up"));
     await cluster.waitForBackup();
   });
 
@@ -248,6 +280,34 @@ describe("a misconfiguration raises an alarm within a minute", () => {
     await cluster.waitForBackup();
     expect(await cluster.read(id).list()).toHaveLength(1);
   });
+});
+
+it("raises no alarm on the followers of a real share, even if one pauses", async () => {
+  const cluster = createPerNode();
+  const share = cluster.world.process("share").fileSystem;
+  for (const id of ids) {
+    cluster.own.set(id, { destination: "/share", perNode: false });
+    const fileSystem = new Proxy(cluster.getProcess(id).fileSystem, {
+      get(local, name) {
+        const value = Reflect.get(local, name);
+        if (typeof value !== "function") return value;
+        return (...args: unknown[]) => {
+          const target = String(args[0]).startsWith("/share") ? share : local;
+          return Reflect.apply(Reflect.get(target, name), target, args);
+        };
+      },
+    });
+    await cluster.startNode(id, { dependencies: { fileSystem } });
+  }
+  await cluster.write(1);
+  await cluster.waitForBackup();
+  const paused = cluster.getProcess(cluster.follower().id);
+  paused.pause();
+  await cluster.world.runFor(35_000);
+  paused.resume();
+  await cluster.world.runFor(45_000);
+  const alarms = cluster.events.flat().filter(({ type }) => type === "alarm");
+  expect(JSON.stringify(alarms)).not.toContain("backupLate");
 });
 
 it("forms no empty cluster while most members have a backup", async () => {

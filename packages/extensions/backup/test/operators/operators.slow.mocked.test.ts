@@ -8,7 +8,7 @@ vi.mock("../../src/io/encryption.ts", () => ({
 }));
 
 const isLong = process.env.OCTOPII_TEST_LONG !== undefined;
-const listSeeds = (count: number): number[] =>
+const listSeeds = (count: number) =>
   process.env.BACKUP_SEEDS?.split(",").map(Number) ??
   selectShard(Array.from({ length: count }, (_, at) => at + 1));
 
