@@ -3,6 +3,7 @@ import { z } from "zod";
 import { defineModule, defineStore, type Migration, missing, table } from "../../src/index.ts";
 
 // `pnpm check:types` checks this file. It fails if a line that expects an error has none.
+// oxlint-disable typescript/ban-ts-comment -- the expected errors are the assertions
 
 const v1 = {
   accounts: table(z.object({ credits: z.number(), note: z.string().optional() })).index("credits", [
