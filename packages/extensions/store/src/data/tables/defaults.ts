@@ -42,7 +42,7 @@ export interface FilledRow {
   readonly isValid: boolean;
 }
 
-export interface AddedField {
+interface AddedField {
   readonly path: Path;
   /** The row, or an object in it. */
   readonly parent: Record<string, unknown>;

@@ -201,17 +201,6 @@ export function listEntries(
   return entries instanceof Map ? entries : new Map();
 }
 
-/** Whether an index lists a row under a missing value. */
-export const hasMissingValue = (
-  table: string,
-  index: StoredIndex,
-  rowKey: string,
-  row: unknown,
-): boolean =>
-  listEntries(table, index, rowKey, row)
-    .values()
-    .some((values) => values.includes(null));
-
 /** Whether an index lists two states of a row under the same keys. */
 export function hasSameEntries(
   table: string,
