@@ -30,7 +30,7 @@ export interface SpaceClaim {
 export class SpaceBudget {
   /** Set by a refusal. The clean-up resets it. */
   isShort = false;
-  /** Returns the size of the files that the log has accepted, and that have no copy yet. */
+  /** Returns the space that the next snapshot needs for the catalog and for the unsaved files. */
   getOwedBytes: () => number = () => 0;
   readonly #settings: Settings;
   readonly #path: string;

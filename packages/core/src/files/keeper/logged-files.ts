@@ -10,6 +10,8 @@ import type { Packer, Urgency } from "./packer.ts";
 
 /** The entries that a snapshot reads from the log, and saves, at once. */
 const filesPerBatch = 256;
+/** About the size of a file's record in a snapshot. With tiny files, those exceed the reserve. */
+const recordBytes = 200;
 
 type LoggedFile = FileContent & { readonly bytes: Uint8Array };
 
@@ -39,7 +41,8 @@ export class LoggedFiles {
   constructor(host: FilesHost, owner: LoggedFilesOwner) {
     this.#host = host;
     this.#owner = owner;
-    owner.copies.space.getOwedBytes = () => host.group.stateMachine.files.unsaved.bytes;
+    const catalog = host.group.stateMachine.files;
+    owner.copies.space.getOwedBytes = () => catalog.unsaved.bytes + catalog.count * recordBytes;
     host.group.snapshotGate.attach((index) => this.secure(index));
   }
 
