@@ -17,8 +17,7 @@ export function findFileRefs(content: string | Uint8Array): string[] | null {
   if (typeof content === "string") return content.match(refPattern);
   // Most bytes have no reference, and this search does not copy them.
   if (!Buffer.prototype.includes.call(content, refInfix)) return null;
-  const buffer = Buffer.from(content.buffer, content.byteOffset, content.length);
-  return buffer.toString("latin1").match(refPattern);
+  return Buffer.prototype.toString.call(content, "latin1").match(refPattern);
 }
 
 /** Whether a value is one reference, and nothing else. */
