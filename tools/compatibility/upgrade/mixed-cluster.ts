@@ -110,7 +110,7 @@ export class MixedCluster {
   /** Checks that a stopped member can return with an old release neither with nor without data. */
   async expectRefusal(id: number, project: string): Promise<void> {
     await expect(this.start(id, project)).rejects.toThrow(
-      "belongs to a cluster of version 3, but this release supports version 2",
+      "belongs to a cluster of version 4, but this release supports version 3",
     );
     const { kind, root, ...shared } = this.#settings;
     const options = { ...shared, cluster: "test", id, directory: join(root, "empty") };
