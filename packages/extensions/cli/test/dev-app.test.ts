@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
+import { readEnvironment } from "@octopii/core";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { resolveAppArguments } from "../src/dev/app.ts";
 import { openDevCluster } from "../src/dev/cluster.ts";
@@ -25,6 +26,18 @@ describe("a development cluster with an application", () => {
     await expect(opened).rejects.toThrow("Node 1 failed to start: Error: No luck");
     expect(lines[0]).toBe(data);
     expect(existsSync(data)).toBe(!fresh);
+  });
+
+  it("makes its nodes reveal the text of errors", async () => {
+    const app = join(root, "environment.mjs");
+    writeFileSync(app, "console.log(process.env.OCTOPII_REVEAL_ERRORS); process.exit(7);");
+    const lines: string[] = [];
+    const onOutput = (_: number, line: string) => void lines.push(line);
+    const directory = join(root, "environment");
+    const opened = openDevCluster({ directory, nodes: 1, app, port: "auto", onOutput });
+    await expect(opened).rejects.toThrow("Node 1 failed to start");
+    const variables = { OCTOPII_REVEAL_ERRORS: lines[0] };
+    expect(readEnvironment({ variables })).toEqual({ revealErrors: true });
   });
 
   it.each([

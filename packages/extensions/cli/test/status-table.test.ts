@@ -247,3 +247,8 @@ it("shows that an empty node waits because of bootstrap: false", () => {
   expect(describeFailures(empty, [empty]).join()).toContain("bootstrap is false");
   expect(toStatusJson("dev", [empty]).nodes[0]?.isBootstrapDisabled).toBe(true);
 });
+
+it("shows why a node accepts no commands at the cluster's version", () => {
+  const gated = row(1, "up", { ...status(1, "leader", 1, 5), versionProblem: "Upgrade 3." });
+  expect(describeFailures(gated, [gated])).toEqual(["Node 1: Upgrade 3."]);
+});
