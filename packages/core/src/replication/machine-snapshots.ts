@@ -1,3 +1,4 @@
+import { isThenable } from "@octopii/common";
 import type { SnapshotSource as RaftSnapshotSource } from "@octopii/raft";
 import { isSnapshotView, openChunks, restoreMachine } from "@octopii/raft/internal";
 import type { SnapshotSource, SnapshotView, StateMachine } from "../types/state-machine.ts";
@@ -37,17 +38,23 @@ export async function captureInitialState(
  * @param head - Core's own state, which comes first.
  * @param persisted - The snapshot stays incomplete, and the log uncompacted, until it resolves.
  * @param damaged - Fails a read of the live state, which a repair is about to replace.
+ * @param filterError - Converts an error of the state machine's chunks.
  */
 export function toRaftSnapshot(
   head: Iterable<Uint8Array>,
   source: SnapshotSource,
   persisted: Promise<void> | undefined,
   damaged: AbortSignal,
+  filterError: (error: unknown) => unknown = (error) => error,
 ): RaftSnapshotSource {
   // A failure surfaces after the last chunk. It must not be an unhandled rejection before that.
   persisted?.catch(() => undefined);
   async function* read(chunks: SnapshotView["chunks"]): AsyncGenerator<Uint8Array, void, void> {
-    yield* openChunks("snapshot()", chunks, head);
+    try {
+      yield* openChunks("snapshot()", chunks, head);
+    } catch (error) {
+      throw filterError(error);
+    }
     await persisted;
   }
   if (isSnapshotView(source))
@@ -57,6 +64,22 @@ export function toRaftSnapshot(
   if (Array.isArray(source) && source.every((chunk) => chunk instanceof Uint8Array))
     return { chunks: read(source.map((chunk) => new Uint8Array(chunk))) };
   return readUntilAborted(read(source), damaged);
+}
+
+/** Calls a method of the state machine, and converts what it throws or rejects with. */
+export function callFiltered<Result>(
+  call: () => Result | Promise<Result>,
+  filterError: (error: unknown) => unknown,
+): Result | Promise<Result> {
+  const fail = (error: unknown): never => {
+    throw filterError(error);
+  };
+  try {
+    const result = call();
+    return isThenable(result) ? Promise.resolve(result).catch(fail) : result;
+  } catch (error) {
+    return fail(error);
+  }
 }
 
 /** Yields `chunks`, and throws as soon as `signal` has aborted. */

@@ -4,7 +4,7 @@ import { decodeEnvelope } from "../protocol/envelope.ts";
 import type { Restorable } from "../types/state-machine.ts";
 import type { ApplyResult } from "./apply-result.ts";
 import { type ApplyWork, emptyResult } from "./command-applier.ts";
-import { toRaftSnapshot } from "./machine-snapshots.ts";
+import { callFiltered, toRaftSnapshot } from "./machine-snapshots.ts";
 import type { ReplicatedStateMachine } from "./replicated-state-machine.ts";
 
 /** Returns what `@octopii/raft` drives. It applies the entries, and takes the snapshots. */
@@ -94,15 +94,18 @@ function takeSnapshot(
   // Only a `concurrent` state machine includes its buffered writes in a snapshot. Any other must
   // persist them before the capture.
   const flushed = machine.persistence?.concurrent ? undefined : checkpointer?.flush();
+  // The error reaches an alarm and the caller of a snapshot or a backup. That of the first snapshot
+  // also reaches the commands that wait for it.
+  const filterError = (error: unknown) => replica.applier.filterError("snapshot", error);
   const captured = andThen(flushed, () => {
     signal?.throwIfAborted();
     damaged.throwIfAborted();
-    return (machine as Restorable).snapshot();
+    return callFiltered(() => (machine as Restorable).snapshot(), filterError);
   });
   return andThen(captured, (source) => {
     // A repair does not wait for Raft, so it may have changed the state during the capture. The
     // snapshot would then not match its index. Fail it if any damage was reported meanwhile.
     const persisted = damaged.aborted ? Promise.reject(damaged.reason) : flushed;
-    return toRaftSnapshot(head, source, persisted ?? checkpointer?.flush(), damaged);
+    return toRaftSnapshot(head, source, persisted ?? checkpointer?.flush(), damaged, filterError);
   });
 }

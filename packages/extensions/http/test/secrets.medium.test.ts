@@ -84,7 +84,8 @@ describe.each([false, true])("with revealErrors: %s", (revealErrors) => {
       expect(body, name).not.toContain(secret);
       expect(show(findLines(error.message)), name).toContain(secret);
       const { errorId } = JSON.parse(body);
-      if (!/JOB_FAILED|HALTED/.test(code)) expect(error.message, name).toContain(errorId);
+      if (!/JOB_FAILED|HALTED|SNAPSHOT|ALARM/.test(code))
+        expect(error.message, name).toContain(errorId);
     }
 
     /** Fails if `work` adds the secret to a node's disk, which holds the replicated log. */
@@ -184,6 +185,51 @@ describe.each([false, true])("with revealErrors: %s", (revealErrors) => {
       const command = cluster.run(target.propose(Uint8Array.of(1)));
       await expectFailure("mayGrow", command, "HANDLER_FAILED");
     }
+  });
+
+  const parse = () => JSON.parse(secret);
+  it.each<[string, () => unknown]>([
+    ["call", parse],
+    ["promise", async () => parse()],
+    ["chunks", () => Iterator.from([0]).map(parse)],
+    ["view", () => ({ chunks: Iterator.from([0]).map(parse) })],
+  ])("covers the digest and the snapshot's %s of a hand-written machine", async (_, fail) => {
+    let isBroken = false;
+    const create = (): StateMachine => ({
+      apply: (command) => command,
+      query: (request) => request,
+      digest: () => (isBroken ? parse() : ""),
+      snapshot: () => (isBroken ? (fail() as never) : []),
+      restore: async (chunks) => void (await Array.fromAsync(chunks)),
+    });
+    const { settings, expectFailure } = observe();
+    const { run, world, leader } = await startCluster(create, settings);
+    const node = leader();
+    await run(node.propose(Uint8Array.of(1)));
+    isBroken = true;
+    await expectFailure("snapshot", run(node.snapshot()), "CORE_SNAPSHOT_FAILED");
+    await world.runFor(3_000);
+    const { alarms } = node.status();
+    expect(alarms.map(({ type }) => type).sort()).toEqual(["digestFailed", "snapshotFailed"]);
+    for (const { type, message } of alarms)
+      await expectFailure(type, Promise.reject({ code: "OCTOPII_ALARM", message }), "ALARM");
+  });
+
+  it("covers the remote callers of a node that its state machine has stopped", async () => {
+    const ignore = () => undefined;
+    const savepoints = { savepoint: ignore, rollbackToSavepoint: ignore, releaseSavepoint: ignore };
+    let isBroken = false;
+    const create = (): StateMachine => ({
+      apply(command) {
+        isBroken = true;
+        return command;
+      },
+      query: (request) => request,
+      batch: { ...savepoints, begin: ignore, rollback: ignore, commit: () => isBroken && parse() },
+    });
+    const cluster = await startCluster(create, observe().settings);
+    const client = createClient({ addresses }, getClientSystem(cluster));
+    await expectOutage(cluster.run(client.propose(Uint8Array.of(1))));
   });
 
   const tables = {

@@ -4,10 +4,15 @@ import { hashText } from "./hash.ts";
 import { allowPatches } from "./io/protect-built-ins.ts";
 import { objectOrEmpty } from "./is-object.ts";
 
-/** Any caller can make a handler fail, so a handler's log lines are limited in each window. */
+/**
+ * Any caller can make a handler fail, so a handler's log lines are limited in each window. One bug
+ * can have another text for each key, so many short lines may follow the few with a stack.
+ */
 const windowMs = 10_000;
-const maxLinesPerWindow = 10;
-const maxRevealedChars = 500;
+const maxStacksPerWindow = 10;
+const maxLinesPerWindow = 1_000;
+/** The length of a text in a short line, or in a caller's error. */
+const maxTextChars = 500;
 
 /** What a {@link FailureLog} needs. */
 export interface FailureLogDependencies {
@@ -32,6 +37,7 @@ interface Window {
   readonly startedAt: number;
   /** The ID of each logged failure, by the hash of its text and stack. */
   readonly ids: Map<number, string | null>;
+  lastId: string | null;
   suppressed: number;
 }
 
@@ -61,7 +67,7 @@ export class FailureLog {
     const description = describeCause(error);
     const { errorId, isOwn } = this.#log(handler, error, description);
     if (errorId === null) {
-      const text = `Cause: ${description.slice(0, maxRevealedChars).toWellFormed()}.`;
+      const text = `Cause: ${cut(description)}.`;
       return { text, options: { cause: error } };
     }
     const text = isOwn
@@ -78,17 +84,21 @@ export class FailureLog {
     const stack = readStack(error);
     const key = hashText(hashText(0, text), stack ?? "");
     const known = window.ids.get(key);
-    if (known !== undefined || window.ids.size === maxLinesPerWindow) {
+    const hasStack = window.ids.size < maxStacksPerWindow;
+    // A short line would only repeat what a caller without an ID has received.
+    const isFull = this.reveals ? !hasStack : window.ids.size === maxLinesPerWindow;
+    if (known !== undefined || isFull) {
       window.suppressed++;
-      const errorId = known ?? [...window.ids.values()].at(-1) ?? null;
-      return { errorId, isOwn: known !== undefined };
+      return { errorId: known ?? window.lastId, isOwn: known !== undefined };
     }
     const errorId = random && Buffer.from(random.bytes(8)).toString("hex");
     const { suppressed } = window;
     window.ids.set(key, errorId);
+    window.lastId = errorId;
     window.suppressed = 0;
     allowPatches();
-    const fields = { handler, ...(errorId && { errorId }), error, stack, suppressed };
+    const cause = hasStack ? { error, stack } : { error: cut(text) };
+    const fields = { handler, ...(errorId && { errorId }), ...cause, suppressed };
     logger[level](fields, "Handler failed");
     return { errorId, isOwn: true };
   }
@@ -97,11 +107,14 @@ export class FailureLog {
     const now = this.#dependencies.clock.now();
     const last = this.#windows.get(handler);
     if (last !== undefined && now - last.startedAt < windowMs) return last;
-    const window = { startedAt: now, ids: new Map(), suppressed: last?.suppressed ?? 0 };
+    const suppressed = last?.suppressed ?? 0;
+    const window = { startedAt: now, ids: new Map(), lastId: null, suppressed };
     this.#windows.set(handler, window);
     return window;
   }
 }
+
+const cut = (text: string): string => text.slice(0, maxTextChars).toWellFormed();
 
 /** Returns the stack of the code that threw, which a wrapping error has as its cause. */
 function readStack(error: unknown): string | undefined {

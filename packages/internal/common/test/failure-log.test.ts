@@ -25,12 +25,15 @@ it("gives a repeated failure the ID of its line, and logs it again in the next w
 
 it("bounds a handler's lines, and says when an ID is that of another failure", () => {
   const { lines, report } = create();
-  const reports = Array.from({ length: 1_000 }, (_, at) => report(`secret ${at}`));
-  expect(lines).toHaveLength(10);
-  expect(reports[999]?.text).toMatch(new RegExp(`an earlier failure .* ${lines[9]?.errorId}`));
+  const reports = Array.from({ length: 1_100 }, (_, at) => report(`secret ${at}`));
+  expect(lines.map(({ errorId, error }) => [errorId, error])).toEqual(
+    reports.slice(0, 1_000).map(({ options }, at) => [options.details?.errorId, `secret ${at}`]),
+  );
+  expect(lines.filter((line) => "stack" in line)).toHaveLength(10);
+  expect(reports[1_099]?.text).toMatch(new RegExp(`an earlier failure .* ${lines[999]?.errorId}`));
   expect(JSON.stringify(reports)).not.toContain("secret");
   expect(report("secret 3")).toEqual(reports[3]);
-  expect(report("other", "remove").options.details).toEqual({ errorId: lines[10]?.errorId });
+  expect(report("other", "remove").options.details).toEqual({ errorId: lines[1_000]?.errorId });
 });
 
 it("reveals the text and the cause without a source of IDs", () => {

@@ -26,7 +26,8 @@ export class StateChecker implements Feature {
     const failure = stateMachine.sampleDigest();
     if (failure === null) alarms.clear("digestFailed");
     else if (!alarms.get("digestFailed")) {
-      const message = `digest() failed: ${failure}. The state of this node is not compared with other replicas until you fix it.`;
+      const cause = stateMachine.applier.describeError("digest", failure.error);
+      const message = `The state of this node is not compared with other replicas until you fix digest(). ${cause}`;
       alarms.raise({ type: "digestFailed", message });
     }
     this.#detector.updateAlarm(raft.status().configuration);

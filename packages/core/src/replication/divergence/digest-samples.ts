@@ -19,7 +19,7 @@ const maxSamples = 32;
  */
 export class DigestSamples {
   /** Why the last call to `digest()` failed; null if it succeeded. */
-  failure: string | null = null;
+  failure: { readonly error: unknown } | null = null;
   readonly #machine: StateMachine;
   readonly #hooks: ExecutorHooks | undefined;
   #samples: Checkpoint[] = [];
@@ -70,7 +70,7 @@ export class DigestSamples {
       this.failure = null;
     } catch (error) {
       // Replicas sample at different times, so a throw must not affect the command.
-      this.failure = describeForStatus(error);
+      this.failure = { error };
     }
   }
 
