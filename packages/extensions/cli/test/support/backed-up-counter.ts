@@ -38,11 +38,12 @@ async function startStore() {
 
 const { node, add } = await (process.argv[2] === "typed" ? startTyped() : startStore());
 const http = createHttpHandler(node);
-process.on("message", async (amount: number) => {
+async function reply(amount: number): Promise<void> {
   const total = await add(amount, { timeoutMs: 60_000 });
   const metrics = await (await http.fetch(new Request("http://localhost/metrics"))).text();
   const [, seconds] = /^octopii_backup_last_success_timestamp_seconds\S* (.*)/m.exec(metrics) ?? [];
   process.send?.({ total, backupSeconds: Number(seconds) });
-});
+}
+process.on("message", (amount: number) => void reply(amount));
 process.on("disconnect", () => process.exit());
 process.send?.("started");
