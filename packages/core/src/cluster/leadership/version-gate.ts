@@ -20,8 +20,9 @@ export function listAbleVoters(group: RaftGroup): NodeId[] {
 }
 
 /**
- * Handles a node that was upgraded before its cluster had reached the node's lowest version. It logs
- * which members hold the version back, and gives the leadership to a voter that can still serve.
+ * Handles a node that was upgraded before its cluster had reached the node's lowest version. It
+ * logs which members hold the version back, and gives the leadership to a voter that can still
+ * serve.
  *
  * The node keeps standing for election. Once all running members are upgraded, one of them has to
  * lead, so that an operator can remove the others.

@@ -97,8 +97,8 @@ function classifyValue(value: unknown): "plain" | "temporal" | "unstorable" {
 
 /**
  * Replaces each part that cannot be stored, such as a URL, by the raw input at that path. A
- * Temporal value that the schema has made of plain data is replaced too, as in the jobs that earlier
- * releases have stored, so that {@link addUnstorable} reads all jobs by one rule.
+ * Temporal value that the schema has made of plain data is replaced too, as in the jobs that
+ * earlier releases have stored, so that {@link addUnstorable} reads all jobs by one rule.
  */
 function toStorable(output: unknown, raw: unknown): unknown {
   const kind = classifyValue(output);
