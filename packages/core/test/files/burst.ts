@@ -61,18 +61,6 @@ export async function expectHarmlessBurst(burst: Burst): Promise<void> {
   const puts = Array.from({ length: count }, (_, at) => node.files.put(`${at}`, content));
   const all = Promise.all(puts).finally(() => (isRunning = false));
   await world.runUntilSettled(Promise.all([all, sendCommands()]), { withinMs: 1_000_000 });
-  console.log(
-    "R",
-    JSON.stringify(burst),
-    "slowest",
-    Math.round(slowestMs),
-    "of",
-    5 * roundTripMs + 100,
-    "total",
-    Math.round(world.now() - startedAt),
-    "link",
-    linkMs,
-  );
   // The simulated link has one unlimited queue, in which a larger file alone outlasts a heartbeat.
   if (size / (mbits * 125) < 500) expect(leader().status().term).toBe(term);
   if (mbits >= 100) expect(slowestMs).toBeLessThanOrEqual(5 * roundTripMs + 100);
