@@ -58,3 +58,13 @@ it("names the release if an entry raises the cluster's version beyond this relea
   }
   await expectNewer(replay({ createStateMachine: () => ({ ...keyValueStore(), apply }) }));
 });
+
+it("does not take the words of an application's error for a newer format", async () => {
+  const { write, replay } = await start({}, { size: 1 });
+  await write();
+  function apply(): Uint8Array {
+    throw new Error("The order has 9 items, but this release supports 8.");
+  }
+  const createStateMachine = () => ({ ...keyValueStore(), apply });
+  await expect(replay({ createStateMachine })).rejects.toThrow(/last good|earlier moment/);
+});

@@ -1,4 +1,5 @@
 import { readU32, writeU32 } from "./bytes.ts";
+import { UnknownFormatError } from "./errors.ts";
 
 /**
  * The most that is allocated up front for a declared length. Beyond it, the buffer grows as data
@@ -68,7 +69,7 @@ export class ChunkReader {
   async expectVersion(items: string, expected: number, oldest: number = expected): Promise<number> {
     const version = (await this.expect(1))[0] as number;
     if (version >= oldest && version <= expected) return version;
-    throw new Error(
+    throw new UnknownFormatError(
       `The snapshot's ${items} have format ${version}, but this release reads format ${expected}. Run the release that wrote it.`,
     );
   }

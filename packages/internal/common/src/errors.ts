@@ -126,6 +126,24 @@ function joinCauses(error: unknown): string {
   return parts.join(": ") || "unknown error";
 }
 
+/** A decoder has refused the format of intact data, which another release has written. */
+export class UnknownFormatError extends Error {
+  override readonly name = "UnknownFormatError";
+}
+
+/**
+ * Whether an error or one of its causes is an {@link UnknownFormatError}. Each package bundles its
+ * own copy of the class, so this tests the name.
+ */
+export function isUnknownFormat(error: unknown): boolean {
+  let current = error;
+  for (let count = 0; count < maxCauses && isObject(current); count++) {
+    if (current.name === "UnknownFormatError") return true;
+    current = current.cause;
+  }
+  return false;
+}
+
 /**
  * Returns the message of a thrown value, followed by its root cause unless the message already
  * contains it. Use it where only text is passed on, as in a log line or an RPC response.

@@ -46,6 +46,8 @@ export interface ReplicaSource {
 
 /** Applies entries to the state of a backup file as a node would, with sessions and skips. */
 export class BackupReplica {
+  /** What the state machine threw at the entry of {@link halt}. */
+  haltError: unknown;
   #machine!: EmbeddedStateMachine;
   #replica!: ReplicatedStateMachine;
   #manifest!: Manifest;
@@ -113,7 +115,9 @@ export class BackupReplica {
     };
     const observer = {
       addressesChanged: ignore,
-      halted: ignore,
+      halted: (_halt: Halt, error: unknown) => {
+        this.haltError = error;
+      },
       resumed: ignore,
       damaged: ignore,
       repaired: ignore,

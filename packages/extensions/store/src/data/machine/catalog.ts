@@ -1,3 +1,4 @@
+import { UnknownFormatError } from "@octopii/common";
 import type { IndexDefinition } from "../../definition/define-table.ts";
 import { StoreError } from "../../definition/errors.ts";
 import type { IndexStatus } from "../../definition/table.ts";
@@ -108,7 +109,9 @@ export function decodeCatalog(row: Uint8Array | undefined): Catalog {
   const catalog = decodeValue(row) as Catalog;
   if ((catalog.format ?? 1) <= catalogFormat) return catalog;
   const message = `The store's catalog has format ${catalog.format}, but this release reads up to ${catalogFormat}. Run the release of Octopii that wrote it, or a newer one.`;
-  throw new StoreError("OCTOPII_SCHEMA_MISMATCH", message);
+  throw new StoreError("OCTOPII_SCHEMA_MISMATCH", message, {
+    cause: new UnknownFormatError(message),
+  });
 }
 
 /**
