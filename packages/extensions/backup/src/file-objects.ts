@@ -11,6 +11,8 @@ import { deleteObjects } from "./run-concurrently.ts";
 //     A file, cut into parts. They are stored in any order, each only once it is known to be right.
 //   HISTORY/files/ID.lost
 //     Empty. No member had the file. It does not count if all parts exist.
+//   HISTORY/files/ID.found
+//     Empty, and never read. No member had the file, but all parts existed.
 //   HISTORY/parts/INDEX.TAG.files
 //     Lists a snapshot's staged and published files for pruning, so it is never encrypted: a
 //     version byte, the index in each ID as a u64, and the CRC-32 of its name and those bytes.
@@ -21,8 +23,8 @@ const listVersion = 1;
 
 export const countParts = ({ size }: FileContent): number => Math.ceil(size / filePartBytes);
 
-export const getFileName = (history: number, id: string, part: number | "lost"): string =>
-  `${history}/files/${id}.${part === "lost" ? part : String(part).padStart(5, "0")}`;
+export const getFileName = (history: number, id: string, part: number | "found" | "lost"): string =>
+  `${history}/files/${id}.${typeof part === "string" ? part : String(part).padStart(5, "0")}`;
 
 export const isFileList = (name: string): boolean => name.endsWith(".files");
 

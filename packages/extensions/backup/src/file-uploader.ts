@@ -252,20 +252,21 @@ export class FileUploader {
    */
   async #recordLoss(file: FileContent): Promise<void> {
     const { id } = file;
+    const { destination, history } = this.objects;
+    const mark = (state: "found" | "lost"): Promise<void> =>
+      destination.put(getFileName(history, id, state), new Uint8Array(0));
+    const stored = await listParts(this.objects, file);
+    const numbers = Array.from({ length: countParts(file) }, (_, number) => number);
+    // In a directory, the earlier leader may have stopped before the fsync of the parts' names. A
+    // put makes them durable. Its object stays, because an append-only bucket refuses a delete.
+    if (numbers.every((number) => stored.has(number))) return mark("found");
     if (this.#isPerNode && (await this.#isDeleted(file))) {
       // The other members have uploaded it before they deleted it. Without a marker, a restore of a
       // moment that has the file fails, and sends the operator to their backups.
       this.#node.dependencies.logger.warn({ id }, "This node's backup lacks a deleted file");
       return;
     }
-    const { destination, history } = this.objects;
-    const marker = getFileName(history, id, "lost");
-    const stored = await listParts(this.objects, file);
-    // In a directory, this put also makes the names of an earlier leader's parts durable. The
-    // marker does not count while all parts exist, so it does no harm if this leader stops here.
-    await destination.put(marker, new Uint8Array(0));
-    const numbers = Array.from({ length: countParts(file) }, (_, number) => number);
-    if (numbers.every((number) => stored.has(number))) return destination.delete(marker);
+    await mark("lost");
     this.#node.dependencies.logger.error({ id }, "The backup lacks a file that no member has");
   }
 

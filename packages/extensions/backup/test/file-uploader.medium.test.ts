@@ -10,8 +10,11 @@ import { filePartBytes, findIncomplete, getFileName } from "../src/file-objects.
 import { FileUploader } from "../src/file-uploader.ts";
 import { DestinationError, limitOperations } from "../src/limit-operations.ts";
 
-/** One file, each of whose parts is filled with its number, and a bucket that takes 150 ms. */
-function create(parts: number) {
+/**
+ * One file, each of whose parts is filled with its number, and an append-only bucket that takes
+ * 150 ms.
+ */
+function create(parts: number, isPerNode = false) {
   const world = createSimulation({ seed: 1 });
   const { scheduler } = world.process("leader");
   const getPart = (number: number) => Buffer.alloc(filePartBytes, number);
@@ -28,7 +31,7 @@ function create(parts: number) {
     isLost: false,
     isWrong: (_read: number, _part: number): boolean => false,
   };
-  const logger = { error: vi.fn() };
+  const logger = { error: vi.fn(), warn: vi.fn() };
   const node = {
     dependencies: { scheduler, logger },
     status: () => ({ appliedIndex: 10 }),
@@ -53,14 +56,14 @@ function create(parts: number) {
   const bucket = { refuses: (_part: number): boolean => false };
   stored.before = async (operation, name) => {
     await sleep(scheduler, 150);
-    if (operation === "put" && bucket.refuses(Number(name.slice(-5))))
+    if (operation === "delete" || (operation === "put" && bucket.refuses(Number(name.slice(-5)))))
       throw new DestinationError("403");
   };
   /** Starts the upload, as a new leader does. */
   function lead(upload = (uploader: FileUploader) => uploader.store([file])) {
     const term = new AbortController();
     const objects = new StoredObjects(limitOperations(stored, scheduler, term.signal), 1);
-    const uploader = new FileUploader(node, objects, () => undefined);
+    const uploader = new FileUploader(node, objects, () => undefined, isPerNode);
     const done = upload(uploader);
     done.catch(() => undefined);
     function stop(): void {
@@ -136,6 +139,20 @@ it.for([
   expect(stored.objects.has(getFileName(1, file.id, "lost"))).toBe(test.missing.length > 0);
   expect(logger.error).toHaveBeenCalledTimes(test.missing.length);
 });
+
+it.for([true, false])(
+  "warns of a deleted file only if its own backup lacks it: %s",
+  async (lacks) => {
+    const { world, disk, stored, logger, lead, getName } = create(1, true);
+    await world.runUntilSettled(lead().done);
+    if (lacks) stored.objects.delete(getName(0));
+    Object.assign(disk, { isLost: true, isDeleted: true });
+    const { uploader } = lead((next) => next.scan(5, 6));
+    await world.runUntil(() => uploader.uploadedIndex === 6);
+    expect(stored.find(".lost")).toEqual([]);
+    expect(logger.warn).toHaveBeenCalledTimes(lacks ? 1 : 0);
+  },
+);
 
 it("retries a part without reading the file again", async () => {
   const { world, disk, bucket, lead, expectWhole } = create(3);
