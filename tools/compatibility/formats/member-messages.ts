@@ -23,6 +23,8 @@ import {
   copyMethod,
   holdMethod,
   holdsAllMethod,
+  type PackList,
+  packsMethod,
 } from "../../../packages/core/src/protocol/file-methods.ts";
 import {
   barrierMethod,
@@ -218,6 +220,8 @@ export const memberMessages: Format = defineSamples({
     { ...file, start: 0, end: 1, isBulk: true },
     copyMethod.request,
   ),
+  [packsMethod.name]: createSample<readonly string[]>([file.id], packsMethod.request),
+  [`${packsMethod.name} list`]: createSample<PackList>([[file.id], [1]], packsMethod.response),
   [collectUploadsMethod.name]: createSample(
     { deletedCount: 1, youngCount: 2 },
     collectUploadsMethod.response,
