@@ -153,6 +153,18 @@ it("backs up a damaged member of a pack from another node, or lists it as lost",
   expect((await run(verifyBackup("/all.backup", getProcess(1)))).files).toEqual(lost);
 });
 
+it("sends a client a backup whose chunks exceed maxEntryBytes", async () => {
+  const options = { maxEntryBytes: 16_384 };
+  const { run, node, connect, settle } = await startFiles({ size: 1, options });
+  const sizes = [...numbers.slice(0, 40).map(() => 8_000), 300_000];
+  await run(
+    Promise.all(sizes.map((size, at) => node(1).files.put(getName(at), createContent(size)))),
+  );
+  await settle();
+  const { files } = await run(connect("admin").backup(new WritableStream()));
+  expect(files).toMatchObject({ count: sizes.length, lostCount: 0 });
+});
+
 it("shares one descriptor among the concurrent reads of a pack", async () => {
   const { watchPacks, expectFiles } = await startWithPacks(1);
   const opened = watchPacks(1);

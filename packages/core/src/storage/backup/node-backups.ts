@@ -5,6 +5,7 @@ import type { Lifecycle } from "../../context/lifecycle.ts";
 import type { NodeContext } from "../../context/node-context.ts";
 import { toCallerError, toRpcError } from "../../protocol/error-mapping.ts";
 import type { FileRecord } from "../../protocol/file-entry.ts";
+import { splitBytes } from "../../protocol/file-methods.ts";
 import { backupMethod, historyMethod } from "../../protocol/methods.ts";
 import { maxCallTimeoutMs, RetryState } from "../../protocol/retry.ts";
 import { readIndexForClient } from "../../replication/read-index.ts";
@@ -62,7 +63,7 @@ export class NodeBackups {
         );
       await this.#catchUp(signal, true);
       const node = createBackedUpNode(this.#life.expectReady());
-      yield* dependencies.continuousBackup.streamHistory(node);
+      yield* this.#fitInFrames(dependencies.continuousBackup.streamHistory(node));
     } catch (error) {
       signal.throwIfAborted();
       const cause = toCallerError(error);
@@ -76,10 +77,20 @@ export class NodeBackups {
     let hasFiles = true;
     for await (const _request of requests) hasFiles = false;
     try {
-      yield* this.#take(signal, true, hasFiles);
+      yield* this.#fitInFrames(this.#take(signal, true, hasFiles));
     } catch (error) {
       throw toRpcError(error);
     }
+  }
+
+  /** A frame's limit follows `maxEntryBytes`, which may be far below the size of a chunk. */
+  async *#fitInFrames<Other>(
+    messages: AsyncIterable<Other | Uint8Array>,
+  ): AsyncGenerator<Other | Uint8Array, void, void> {
+    const { maxEntryBytes } = this.#context.config;
+    for await (const message of messages)
+      if (message instanceof Uint8Array) yield* splitBytes(message, maxEntryBytes);
+      else yield message;
   }
 
   async *#expectSpace(path: string, messages: BackupMessages): BackupMessages {
