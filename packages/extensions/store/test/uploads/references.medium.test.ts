@@ -21,6 +21,8 @@ async function startAfterUpload() {
 it.each<[string, (ref: string) => Row]>([
   ["a string", (ref) => ["a", ref]],
   ["a URL", (ref) => ["a", { html: `<img src="/é/${ref}?w=1">` }]],
+  ["a text with a byte order mark", (ref) => ["a", { markdown: `\ufeff![](/${ref})` }]],
+  ["a text that ends in half an emoji", (ref) => ["a", `/${ref} 🙂`.slice(0, -1)]],
   ["bytes", (ref) => ["a", Buffer.from(`\xff\0${ref}`)]],
   ["a field's name", (ref) => ["a", { [ref]: 1 }]],
   ["a set in a map", (ref) => ["a", new Map([[1, new Set([ref])]])]],

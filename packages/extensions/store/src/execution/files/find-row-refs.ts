@@ -1,13 +1,23 @@
 import { findFileRefs } from "@octopii/common/file-refs";
 import { getTableName } from "../../data/encoding/keys.ts";
+import { asBuffer } from "../../data/encoding/rows.ts";
 import { decodeValue } from "../../data/encoding/values.ts";
 import type { RowAccess } from "../../data/tables/row-access.ts";
+
+/** CBOR's tag 48016. It precedes a text that has a byte order mark or an unpaired surrogate. */
+const utf16Tag = Uint8Array.of(0xd9, 0xbb, 0x90);
+
+/** Such a text is stored as UTF-16, which puts a zero byte after each character of a reference. */
+function findValueRefs(value: Uint8Array): string[] | null {
+  if (!Buffer.prototype.includes.call(value, utf16Tag)) return findFileRefs(value);
+  return findFileRefs(asBuffer(value).toString("latin1").replaceAll("\0", ""));
+}
 
 /** Returns the references in a row's key and in its encoded value, or null. */
 export function findRowRefs(key: string, value: Uint8Array | undefined): string[] | null {
   if (value === undefined) return null;
   const inKey = findFileRefs(key);
-  const inValue = findFileRefs(value);
+  const inValue = findValueRefs(value);
   return inKey && inValue ? inKey.concat(inValue) : (inKey ?? inValue);
 }
 
