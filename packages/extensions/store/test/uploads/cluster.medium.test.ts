@@ -3,7 +3,7 @@ import { asClient, getAddress, getSystem } from "@octopii/test-helpers/simulated
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it, vi } from "vitest";
 import { FileIndex } from "../../src/execution/files/file-index.ts";
-import { connect, missing, type StoreNode } from "../../src/index.ts";
+import { connect, missing, type StoreNode, type Table } from "../../src/index.ts";
 import { countEntries, defineAlbum, forged, hourMs, notFound, type Row, tables } from "./album.ts";
 
 const content = Buffer.from("a");
@@ -87,6 +87,29 @@ it("follows a migration, which may store a dead reference", async () => {
   await run(leader().commands.move(["b", "c"]));
   await run(leader().commands.remove("c"));
   await expect(run(leader().commands.forge())).rejects.toMatchObject(notFound);
+});
+
+it("keeps a file whose only reference is in the cursor of a stopped migration", async () => {
+  const { run, world, leader, restart } = await startCluster(defineAlbum(1_000));
+  const ref = await run(leader().files.upload(content));
+  await run(leader().commands.set(["a", ref]));
+  const deploy = async (isBroken: boolean) => {
+    const step = ({ db }: { db: { rows: Table<unknown> } }, cursor?: { row: unknown }) => {
+      if (cursor !== undefined && isBroken) throw new Error("A bug");
+      if (cursor !== undefined) return void db.rows.set("b", cursor.row);
+      const row = db.rows.get("a");
+      db.rows.delete("a");
+      return { row };
+    };
+    const release = defineAlbum(1_000, { version: 2, migrations: { 2: { from: tables, step } } });
+    for (const id of [1, 2, 3]) await restart(id, release);
+    await world.runFor(10_000);
+  };
+  await deploy(true);
+  await deploy(false);
+  expect(await run(leader().queries.get("b"))).toBe(ref);
+  expect(await run(leader().files.stat(ref))).toBeDefined();
+  expect(countEntries(leader())).toBe(1);
 });
 
 it("restores the index and the files from a backup", async () => {

@@ -1,5 +1,6 @@
 import { defaultGraceMs, expectUploads, MissingUploadError } from "@octopii/common/file-refs";
 import type { FileRefsOwner, StateFiles } from "@octopii/core/internal";
+import { encodeKey } from "../../data/encoding/keys.ts";
 import type { Write } from "../../data/encoding/rows.ts";
 import { type EngineReader, peekRow } from "../../data/engine/engine.ts";
 import type { CheckedRows } from "../../data/machine/checked-rows.ts";
@@ -12,18 +13,20 @@ import { encodeEntryValue, RowFilter } from "./row-filter.ts";
 /** A leader below this cluster version would write rows without their entries. */
 const storeUploadsVersion = 4;
 const entriesPerStep = 2_000;
+const schemaKey = encodeKey("$settings", "schema");
 
 /**
- * The system tables whose references keep a file: the inputs of jobs and timers, their other
- * fields, and a migration's cursor. Recorded results and the history are left out. They would keep
- * the file of a deleted row, and make commands accept its reference after the file is gone.
+ * The system rows whose references keep a file: the inputs of jobs and timers, their other fields,
+ * and the schema's row, which has a migration's cursor. Recorded results and the history are left
+ * out. They would keep the file of a deleted row, and make commands accept its dead reference.
  */
-const searchedTables = /^\$(?:taskInputs|jobs|tasks|migration)\0/;
+const isSearched = (key: string): boolean =>
+  /^\$(?:taskInputs|jobs|tasks)\0/.test(key) || key === schemaKey;
 /**
  * These hold what has already happened, such as a job's result, so their writes cannot be refused.
  * A reference without a file gets no entry there, which keeps commands from storing it.
  */
-const uncheckedTables = /^\$(?:jobs|tasks|migration)\0/;
+const isUnchecked = (key: string): boolean => /^\$(?:jobs|tasks)\0/.test(key) || key === schemaKey;
 
 /** How the writes of some work treat a reference without a file. */
 export interface FileRule {
@@ -111,7 +114,7 @@ export class FileIndex implements StateFiles, RefIndexer {
 
   #compare(tx: RefWriter, rows: EngineReader, write: Write, isReal: boolean): Write[] | null {
     const { key, value } = write;
-    if (key[0] === "$" && !searchedTables.test(key)) return null;
+    if (key[0] === "$" && !isSearched(key)) return null;
     const found = findRowRefs(key, value);
     if (found === null && !this.#filter.mayHave(key)) return null;
     const old = findRowRefs(key, peekRow(rows, key));
@@ -126,7 +129,7 @@ export class FileIndex implements StateFiles, RefIndexer {
     for (const ref of added) this.owner.onStored?.(ref);
     if (removed.length > 0) this.position++;
     tx.removedRefs ??= new Set();
-    if (!uncheckedTables.test(key)) for (const ref of removed) tx.removedRefs.add(ref);
+    if (!isUnchecked(key)) for (const ref of removed) tx.removedRefs.add(ref);
     return [
       ...removed.map((ref) => ({ key: toKey(ref), value: undefined })),
       ...added.map((ref) => ({ key: toKey(ref), value: entryValue })),
@@ -137,7 +140,7 @@ export class FileIndex implements StateFiles, RefIndexer {
   #admit(tx: RefWriter, rows: EngineReader, { key, value }: Write, refs: string[]): string[] {
     const { isUsable, hasHadUploads } = this.owner;
     const isStored = (ref: string): boolean => tx.removedRefs?.has(ref) || hasEntry(rows, ref);
-    if (uncheckedTables.test(key)) return refs.filter((ref) => isUsable(ref) || isStored(ref));
+    if (isUnchecked(key)) return refs.filter((ref) => isUsable(ref) || isStored(ref));
     const { allowMissingFiles = false, isOperator } = tx.fileRule;
     const omitStored = (missing: readonly string[]): string[] => {
       const unknown = missing.filter((ref) => !isStored(ref));
