@@ -109,9 +109,9 @@ export interface ListFilesOptions extends FileReadOptions {
  */
 export interface Files {
   /**
-   * Stores a file for a typed state machine, as {@link put} does, and resolves with its reference.
-   * Store that string anywhere in the state, also inside a text or bytes, and use it as the file's
-   * name. The cluster deletes the file once the state does not contain the string, and
+   * Stores a file, as {@link put} does, and resolves with its reference. Store that string anywhere
+   * in a typed state or a store, also inside a text or bytes, and use it as the file's name. The
+   * cluster deletes the file once the state does not contain the string, and
    * `files.graceMs` of the definition has passed since the upload.
    *
    * Equal content gives an equal reference in one cluster and its restored backups. A reference
@@ -120,7 +120,7 @@ export interface Files {
    * A purge deletes an unused upload as soon as `graceMs` has passed. A record that refers to a
    * lost and deleted upload can still be edited.
    * @throws {CoreError} as {@link put} does, or `STATE_MACHINE_MISMATCH` if the cluster runs a
-   *   store or a hand-written state machine.
+   *   hand-written state machine.
    */
   upload(source: FileSource, options?: UploadOptions): Promise<string>;
   /**
