@@ -70,6 +70,7 @@ void function wrongResults() {
   const from = v1;
   defineStateMachine({
     ...definition,
+    state: { ...v1, ...v2 },
     migrations: { 2: { from, run: (old) => ({ ...old, isOpen: false }) } },
   });
   defineStateMachine({
@@ -99,4 +100,80 @@ void function wrongResults() {
   });
   // @ts-expect-error The next declaration is that of migration 20, not the definition's.
   defineStateMachine({ ...base, state: { total: 0 }, migrations: { 19: toTotal, 20: toTotal } });
+};
+
+void function forgottenTargets() {
+  const from = { users: [""], limits: { daily: 1 } };
+  const state = { accounts: [""], limits: { daily: 1 } };
+  const definition = { ...base, version: 2, state };
+  defineStateMachine({
+    ...definition,
+    // @ts-expect-error It lacks its `return`.
+    migrations: { 2: { from, run: ({ users, ...rest }) => void { ...rest, accounts: users } } },
+  });
+  defineStateMachine({
+    ...definition,
+    // @ts-expect-error It modifies the state, and only drops `users`.
+    migrations: { 2: { from, run: (old) => Reflect.deleteProperty(old, "users") } },
+  });
+  defineStateMachine({
+    ...definition,
+    // @ts-expect-error The data stays under its old name.
+    migrations: { 2: { from, run: (old) => ({ ...old }) } },
+  });
+  defineStateMachine({
+    ...definition,
+    state: { users: [""], limits: {}, daily: 0 },
+    // @ts-expect-error The field moves to another level.
+    migrations: { 2: { from, run: (old) => ({ ...old, limits: {} }) } },
+  });
+};
+
+it("accepts a rename in place, and a drop beside a later field", async () => {
+  const from = { users: [""], oldUsers: [""] };
+  const renamed = { accounts: [""], oldUsers: [""] };
+  const bank = defineStateMachine({
+    ...base,
+    version: 3,
+    state: { accounts: [""], later: 7 },
+    migrations: {
+      2: {
+        from,
+        run(state: Partial<typeof from> & { accounts?: string[] }) {
+          state.accounts = state.users ?? [];
+          delete state.users;
+        },
+      },
+      3: {
+        from: renamed,
+        run: (state: typeof renamed & { later?: number }) =>
+          Reflect.deleteProperty(state, "oldUsers"),
+      },
+    },
+    queries: { getAll: (state) => state },
+  });
+  const client = bank.testClient({ version: 1, state: { users: ["ada"], oldUsers: [] } });
+  expect(await client.getAll()).toEqual({ accounts: ["ada"], later: 7 });
+});
+
+type Json = string | Json[] | { [key: string]: Json };
+
+void function optionalProperties() {
+  const from = { rows: [{ credits: 1, note: "" }] };
+  type Row = { cents: number; memo?: string; json?: Json; any?: object; parts?: Row[] };
+  const state = { rows: new Map<number, Row | { isClosed: true }>() };
+  const convert = <Result>(toRow: (row: (typeof from.rows)[0]) => Result) => ({
+    from,
+    run: (old: typeof from) => ({ rows: new Map(old.rows.map(toRow).entries()) }),
+  });
+  const definition = { ...base, version: 2, state };
+  const misspelled = convert((row) => ({ cents: row.credits, meno: row.note }));
+  // @ts-expect-error The row's optional property.
+  defineStateMachine({ ...definition, migrations: { 2: misspelled } });
+  const correct = convert((row) =>
+    row.credits < 0
+      ? { isClosed: true }
+      : { ...row, cents: 1, json: { a: [{ b: "" }] }, any: { c: [{ d: 1 }] }, parts: [] as Row[] },
+  );
+  defineStateMachine({ ...definition, migrations: { 2: correct } });
 };

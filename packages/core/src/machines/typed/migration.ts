@@ -5,8 +5,9 @@ import type { Leaf } from "./state-types.ts";
 /**
  * Converts a typed machine's state to the next version. `defineStateMachine` infers its types.
  * Elsewhere, write `satisfies Migration<typeof oldState>`. A returned state is checked against the
- * next migration's `from`, or else the definition's `state`. If it drops or renames a field, the
- * compiler requires every field of that declaration.
+ * next migration's `from`, or else the definition's `state`. If that declaration lacks a field of
+ * `from`, as after a rename, the compiler requires all of its fields in the result. To modify the
+ * state instead, add the new ones to the type of the parameter, as optional.
  *
  * A stored field that `from` omits is carried over. The migration fails if its result lacks such a
  * field, or one that both declarations have. It also fails if it stores a new `NaN`, or leaves a
@@ -38,9 +39,9 @@ export type InferredMigrations<Froms> = {
 export type CheckedMigrations<Migrations, State> = {
   readonly [Key in keyof Migrations]: Migrations[Key] extends {
     readonly from: infer From;
-    run(state: never): infer Result;
+    run(state: infer Modified): infer Result;
   }
-    ? { run(state: never): ExpectedState<Result, From, NextState<Migrations, Key, State>> }
+    ? { run(state: never): Checked<Result, Modified, From, NextState<Migrations, Key, State>> }
     : unknown;
 };
 
@@ -63,14 +64,81 @@ type Increment<Text extends string> = Text extends `${infer Tens}9`
         : never;
     }[keyof Successors];
 
-/** A result that is no object is ignored, because `run` has then modified the state. */
-type ExpectedState<Result, From, To> = Result extends object ? Expected<Result, From, To> : Result;
-
 /**
- * An object may lack fields of `To`, because later releases add fields. A node cannot distinguish
- * such a field from the forgotten or misspelled target of a rename, so this type rules those out:
- * an incomplete object must keep each field of `From`, and have no undeclared one.
+ * A result may lack fields of `To`, because later releases add fields. A node cannot distinguish
+ * such a field from the forgotten target of a rename, so the compiler rules that out. A result that
+ * is no object is ignored, because `run` has then modified its parameter.
  */
+type Checked<Result, Modified, From, To> = unknown extends Result
+  ? unknown
+  : Result extends object
+    ? Unless<Forgotten<Result, From, To> | Misspelled<Result, From, To>, Expected<Result, From, To>>
+    : Unless<Forgotten<unknown extends Modified ? From : From & Modified, From, To>, Result>;
+
+/** The compiler's error quotes the expected type, which is therefore the text of each problem. */
+type Unless<Problem, Otherwise> = [Problem] extends [never] ? Otherwise : Problem;
+
+type Forgotten<Result, From, To> = [Result] extends [To]
+  ? never
+  : [Lacking<From, To>] extends [never]
+    ? never
+    : Lacking<To, Result> extends infer Name extends string
+      ? `Return the field ${Name}, which may replace a dropped one. To modify the state instead, add it to the parameter's type as optional.`
+      : never;
+
+/** Names the required fields of `Value` that `Other` lacks, at any depth. */
+type Lacking<Value, Other> = [HasFields<Value>, HasFields<Other>] extends [true, true]
+  ? {
+      [Key in keyof Value]-?: Key extends keyof Other
+        ? Lacking<Value[Key], Other[Key]>
+        : undefined extends Value[Key]
+          ? never
+          : Key & string;
+    }[keyof Value]
+  : never;
+
+/** A row may keep any property of the old state. */
+type Misspelled<Result, From, To> =
+  Exclude<Undeclared<Result, To>, Undeclared<From, never>> extends infer Name extends string
+    ? `The next version has no property ${Name}.`
+    : never;
+
+/** Names the properties that `To` lacks, also in rows. The depth ends a recursive type. */
+type Undeclared<Value, To, Depth = 0> = unknown extends Value | To
+  ? never
+  : Depth extends keyof Successors
+    ? Value extends Leaf
+      ? never
+      : Value extends Iterable<unknown>
+        ? Undeclared<ItemOf<Value>, ItemOf<To>, Successors[Depth]>
+        : {
+            [Key in keyof Value & string]:
+              | (string extends Key ? never : [ChildOf<To, Key>] extends [never] ? Key : never)
+              | Undeclared<Value[Key], ChildOf<To, Key>, Successors[Depth]>;
+          }[keyof Value & string]
+    : never;
+
+type ItemOf<Value> =
+  Value extends ReadonlyMap<unknown, infer Item>
+    ? Item
+    : Value extends Iterable<infer Item>
+      ? Item
+      : Value extends object
+        ? Opaque<Value>
+        : never;
+
+type ChildOf<Value, Key> = Value extends object
+  ? Key extends keyof Value
+    ? Value[Key]
+    : string extends Key
+      ? unknown
+      : Opaque<Value>
+  : never;
+
+/** `object` and `{}` may contain anything. */
+type Opaque<Value> = [keyof Value] extends [never] ? unknown : never;
+
+/** An incomplete object must keep each field of `From`, and have no undeclared one. */
 type Expected<Result, From, To> = [Result] extends [Widened<To>]
   ? Result
   : [HasFields<Result>, HasFields<To>, keyof From] extends [true, true, keyof Result]
