@@ -1,7 +1,6 @@
 import { createClient, keyValueClient, keyValueStore, verifyBackup } from "@octopii/core";
-import { createCluster } from "@octopii/test-helpers/simulated-cluster";
+import { asClient, createCluster } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { adminIdentity } from "../../../core/test/support/nodes.ts";
 import { continuousBackup, downloadHistory } from "../src/index.ts";
 import { start } from "./support/start-cluster.ts";
 
@@ -39,7 +38,7 @@ describe.each(["backup", "downloadHistory"])("%s() of a client", (call) => {
     const leader = await cluster.agreeOnLeader();
     for (let at = 0; at < 8; at++)
       await cluster.run(keyValueClient(leader).put(`${at}`, new Uint8Array(900_000)));
-    const host = cluster.world.process("client", adminIdentity);
+    const host = cluster.world.process("client", { identity: asClient("admin") });
     const { clock, scheduler, random, fileSystem } = host;
     const addresses = leader.membership().map(({ address }) => address as string);
     const dependencies = { transport: host.transport, clock, scheduler, random, fileSystem };

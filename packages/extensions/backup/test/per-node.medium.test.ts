@@ -1,9 +1,8 @@
 import { createClient } from "@octopii/core";
 import { MemoryDestination } from "@octopii/test-helpers/memory-destination";
-import { getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
+import { claimOwnBackupMethod } from "@octopii/test-helpers/own-methods";
+import { asClient, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { describe, expect, it } from "vitest";
-import { claimOwnBackupMethod } from "../../../core/src/protocol/methods.ts";
-import { adminIdentity } from "../../../core/test/support/nodes.ts";
 import { readBackups } from "./support/backups.ts";
 import { createPerNode, startPerNode } from "./support/start-per-node.ts";
 
@@ -70,7 +69,7 @@ describe("a member's own backup", () => {
   it.each(["crash", "wipe"] as const)("continues after a %s with a gap", async (fault) => {
     const cluster = await startPerNode({ trailingEntries: 0 });
     const { id } = cluster.follower();
-    const host = cluster.world.process("client", adminIdentity);
+    const host = cluster.world.process("client", { identity: asClient("admin") });
     const client = createClient({ addresses: ids.map(getAddress) }, getSystem(host));
     cluster[fault](id);
     const time = await cluster.mark();
@@ -102,7 +101,7 @@ describe("a member's own backup", () => {
     await cluster.run(leader.files.delete("brief"));
     await cluster.mark();
     await cluster.waitForBackup(others(id));
-    const host = cluster.world.process("client", adminIdentity);
+    const host = cluster.world.process("client", { identity: asClient("admin") });
     const client = createClient({ addresses: others(id).map(getAddress) }, getSystem(host));
     for (const other of others(id)) await cluster.run(client.purgeLogAt(getAddress(other)));
     fault.heal();
@@ -208,7 +207,7 @@ describe("a claim", () => {
   it("needs the permission claimBackup on a single member too", async () => {
     const { world, run } = await startPerNode();
     const claim = (role: "admin" | "read-write") => {
-      const host = world.process(role, { identity: { ...adminIdentity.identity, role } });
+      const host = world.process(role, { identity: asClient(role) });
       const client = createClient({ addresses: [getAddress(1)] }, getSystem(host));
       return run(client.call(claimOwnBackupMethod, undefined));
     };

@@ -4,8 +4,8 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { generateIdentity, identityToRecipient } from "age-encryption";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createAgeKeys } from "../../../backup/test/support/create-age-keys.ts";
 import { octopii } from "../support/in-process.ts";
 import { checkBuild } from "../support/program.ts";
 import { operate, Service, typedCounter } from "../support/service.ts";
@@ -62,7 +62,8 @@ it.for(process.env.OCTOPII_TEST_LONG ? ["typed", "store"] : ["store"])(
     checkBuild();
     const { service, getDisk, select, startAll, kill, add, waitForBackups } =
       await createServers(kind);
-    const { publicKey, privateKey } = await createAgeKeys();
+    const privateKey = await generateIdentity();
+    const publicKey = await identityToRecipient(privateKey);
     const variables = { OCTOPII_BACKUP_PUBLIC_KEY: publicKey };
 
     await startAll({ ...variables, OCTOPII_BACKUP_RETENTION_MS: "2000" });
