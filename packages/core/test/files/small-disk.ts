@@ -19,7 +19,9 @@ export async function startSmallDisks(condition: (typeof conditions)[number]) {
     world.network.configureLink(`n${leader().id}`, `n${follower().id}`, { bytesPerSecond: 5e6 });
   /** Resolves with the used bytes of the fullest disk. */
   async function measure(): Promise<number> {
-    const spaces = cluster.nodes.map(({ id }) => getProcess(id).fileSystem.getSpace?.("/data"));
+    const spaces = cluster.nodes.map(async ({ id }) =>
+      getProcess(id).fileSystem.getSpace?.("/data"),
+    );
     const free = (await Promise.all(spaces)).map((space) => space?.freeBytes ?? 0);
     return capacityBytes - Math.min(...free);
   }

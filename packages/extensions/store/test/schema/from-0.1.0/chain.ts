@@ -4,7 +4,7 @@
 import { z } from "zod";
 import type { Row, Step } from "../users.ts";
 
-export const firstRows: Row[] = Array.from({ length: 9 }, (_, key) => ({
+const firstRows: Row[] = Array.from({ length: 9 }, (_, key) => ({
   dollars: key,
   ...(key % 4 === 3 && { isActive: false }),
   ...(key % 4 === 2 && { plan: "pro", bonus: 5 }),
