@@ -24,6 +24,7 @@ const shop = defineStore({
       return { id: revision, offset: getRecoveryRevision() };
     },
   },
+  queries: { getUser: ({ db }, key: string) => db.users.get(key) },
 });
 
 const source = { version: 2, revision: 0 };
@@ -55,11 +56,9 @@ async function start() {
     connectAs,
     touch: (key: string) => run(follower().commands.touch(key)),
     issue: () => run(follower().commands.issue()),
-    async read(table: string, key: Key) {
-      // An operator reads the stored row, to which a backfill writes the defaults after an import.
-      await world.runFor(100);
-      return (await run(admin.get(table, key)))?.value;
-    },
+    read: async (table: string, key: Key) => (await run(admin.get(table, key)))?.value,
+    // An operator reads the stored row, which gets its defaults only from a later backfill.
+    readUser: () => run(follower().queries.getUser("ada")),
     write: (...batch: Parameters<typeof toBatch>) => run(admin.importRows(toBatch(...batch))),
     check: async (...batch: Parameters<typeof toBatch>) =>
       (await run(admin.checkImport(toBatch(...batch)))).map((one) => one.code ?? one.outcome),
@@ -105,7 +104,7 @@ describe("an import", () => {
   });
 
   it("lets a schema change a value only when asked", async () => {
-    const { write, check, read } = await start();
+    const { write, check, readUser } = await start();
     const changed = [{ name: " a", age: 1 }, { name: "a", age: "1" }, { name: "a" }].map(user);
     expect(await check(changed)).toEqual(Array(3).fill("VALUE_CHANGED"));
     await expect(write(changed.slice(1))).rejects.toThrow("would change age from '1' to 1");
@@ -113,22 +112,19 @@ describe("an import", () => {
     for (const validation of ["strict", "coerce"] as const)
       expect(await check([stale], { validation })).toEqual(["VALUE_REJECTED"]);
     await write([stale], { validation: "lenient" });
-    expect(await read("users", "ada")).toEqual({ name: "a", fax: "1", age: 0 });
+    expect(await readUser()).toEqual({ name: "a", fax: "1", age: 0 });
     await write([stale], { validation: "lenient", ifExists: "fail" });
     await write([user({ name: " b" })], { validation: "coerce", ifExists: "replace" });
-    expect(await read("users", "ada")).toEqual({ name: "b", age: 0 });
+    expect(await readUser()).toEqual({ name: "b", age: 0 });
   });
 
   it("stores invalid values and removed tables only without validation", async () => {
-    const { write, check, read } = await start();
+    const { write, check, read, readUser } = await start();
     const rows = [user({ name: 1 }), { table: "removed", key: 1, value: 1 }];
     const rules = { validation: "none", ifExists: "replace" } as const;
     expect(await check(rows, { validation: "lenient" })).toEqual(["VALUE_REJECTED", undefined]);
     await write(rows, rules);
-    expect([await read("users", "ada"), await read("removed", 1)]).toEqual([
-      { name: 1, age: 0 },
-      1,
-    ]);
+    expect([await readUser(), await read("removed", 1)]).toEqual([{ name: 1, age: 0 }, 1]);
     await expect(write([{ table: "$settings", key: "a", value: 1 }], rules)).rejects.toThrow(
       "system table",
     );
