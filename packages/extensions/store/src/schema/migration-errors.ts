@@ -34,7 +34,7 @@ export class RowError extends Error {
 function describeFailure(target: unknown, cause: unknown): string {
   const remedy =
     cause instanceof RowError
-      ? `The node's log and "octopii data tables" name the row. Repair it with "octopii data set" or "octopii data delete", or deploy a corrected migration. The migration then continues.`
+      ? `The node's log and "octopii data tables" name the row. Repair it in its old format with "octopii data set", remove it with "octopii data delete", or deploy a corrected migration. The migration then continues.`
       : "Deploy a corrected migration, which continues at the failed step.";
   return `The migration to schema version ${target} failed. ${remedy}`;
 }

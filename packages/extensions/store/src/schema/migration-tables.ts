@@ -38,6 +38,7 @@ export class MigrationTables implements MigrationHooks {
   readonly #tx: Transaction;
   readonly #plan: MigrationPlan;
   readonly #defaults: Defaults;
+  readonly #correctedTables: readonly string[];
   readonly #writtenRows = new Set<string>();
   /** The rows that were read or replaced since the last {@link expectNoNewNaN}, as they were. */
   readonly #before = new Map<string, Uint8Array | undefined>();
@@ -47,10 +48,17 @@ export class MigrationTables implements MigrationHooks {
   /** The rows to which a read has added a default that differs on each call. */
   readonly #volatileRows = new Map<string, Uint8Array>();
 
-  constructor(tx: Transaction, plan: MigrationPlan, defaults: Defaults) {
+  /** @param correctedTables - Those whose schema in `from` has changed since the preparation. */
+  constructor(
+    tx: Transaction,
+    plan: MigrationPlan,
+    defaults: Defaults,
+    correctedTables: readonly string[] = [],
+  ) {
     this.#tx = tx;
     this.#plan = plan;
     this.#defaults = defaults;
+    this.#correctedTables = correctedTables;
   }
 
   /** Creates the `db` of the migration's functions. */
@@ -112,8 +120,18 @@ export class MigrationTables implements MigrationHooks {
     if (!this.#before.has(rowKey)) this.#before.set(rowKey, new Uint8Array(stored));
     const structures = this.#tx.getStructures(table);
     const schema = this.#plan.from.get(table)?.schema;
-    if (this.#defaults === "stored" || schema === undefined || this.#writtenRows.has(rowKey))
-      return structures.decode(stored);
+    if (schema === undefined || this.#writtenRows.has(rowKey)) return structures.decode(stored);
+    // A field that an earlier release has removed stays in its row, also in another table.
+    this.#tx.foreignFields?.add(schema, structures, stored);
+    if (this.#defaults === "stored") {
+      // An earlier step may have converted the row, so it is unknown whether the default is due.
+      const isCorrected = this.#correctedTables.includes(table);
+      const [field] = isCorrected ? fillDefaults(schema, structures, stored).added : [];
+      if (field === undefined) return structures.decode(stored);
+      throw new Error(
+        `A row lacks the default of ${field.name}, and migrations[${this.#plan.version}].from.${table} has changed since the first step. Make that field optional there, and give its default with ?? in the step.`,
+      );
+    }
     const filled = this.#volatileRows.get(rowKey);
     if (filled !== undefined) return decodeValue(filled);
     const { row, added } =

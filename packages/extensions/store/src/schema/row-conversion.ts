@@ -6,6 +6,7 @@ import type { Transaction } from "../execution/executor/transaction.ts";
 import type { MigrationPlan } from "./migration-plan.ts";
 import type { MigrationTables } from "./migration-tables.ts";
 import { visitRows } from "./visit-rows.ts";
+import { writeConvertedRow } from "./write-converted-row.ts";
 
 /**
  * The stored cursor of a migration with `rows`. It names the tables, because a corrected release
@@ -46,6 +47,10 @@ export class RowConversion {
     if (cursor !== undefined && !this.#plan.isInRows(cursor.table))
       throw new Error(`The table ${cursor.table} is half converted. Put it back in rows`);
     const converted = cursor?.converted ?? [];
+    // Otherwise `db` would return its converted rows as those of `from`.
+    const omitted = converted.find((name) => !this.#plan.isInRows(name));
+    if (omitted !== undefined)
+      throw new Error(`The table ${omitted} is converted. Put it back in rows, which skips it`);
     const names = new Set([...(cursor ? [cursor.table] : []), ...Object.keys(rows)]);
     const tables = [...names].filter((name) => !converted.includes(name));
     const end = visitRows(this.#tx, { tables, from: cursor?.from }, clock, (...row) =>
@@ -74,8 +79,9 @@ export class RowConversion {
       );
     const target = this.#tx.table<unknown, Key>(table, this.#tables.bind(table));
     // The converter may have changed its copy of a tuple key.
-    if (row === missing) target.delete(decodeKey(rowKey));
-    else target.set(decodeKey(rowKey), row);
+    writeConvertedRow(this.#tx, table, rowKey, () =>
+      row === missing ? target.delete(decodeKey(rowKey)) : target.set(decodeKey(rowKey), row),
+    );
     this.#tables.expectNoNewNaN();
   }
 }

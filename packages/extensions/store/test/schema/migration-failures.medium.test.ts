@@ -18,6 +18,13 @@ const stopAt =
   (row, context) =>
     row.dollars === last ? undefined : toCents(row, context);
 
+const inPages = (users: TableDefinition, toRow: Convert): Migration =>
+  inSteps({ users }, ({ db }, cursor) => {
+    const page = db.users.page({ limit: 500, cursor });
+    for (const { key, value } of page.entries) db.users.set(key, toRow(value, { key }));
+    return page.cursor;
+  });
+
 describe("a row that does not fit from", () => {
   const cases: [string, TableDefinition, Row][] = [
     ["dollars: Invalid input", table(dollars), { dollars: "many" }],
@@ -113,6 +120,46 @@ describe("after a migration has failed", () => {
     expect(await read()).toEqual([{ cents: 7 }, ...converted.slice(1, -1)]);
   });
 
+  it("an edit in a step must fit from, unless the step has converted the row", async () => {
+    const { deploy, connectAs, run, world, read } = await start(endWith({ dollars: key }));
+    const next = define(cents, 2, inPages(table(dollars), stopAt(key)));
+    await expect(deploy(next)).rejects.toMatchObject(failed);
+    const admin = connectAs("admin");
+    const set = (at: number, value: Row) => run(admin.edit([{ table: "users", key: at, value }]));
+    await expect(set(0, { dollars: 7 })).rejects.toThrow("cents");
+    await expect(set(key, { cents: 7 })).rejects.toThrow("dollars");
+    await set(0, { cents: 7 });
+    await set(key, { dollars: 1 });
+    await world.runFor(15_000);
+    expect(await read()).toEqual([{ cents: 7 }, ...converted.slice(1, -1), { cents: 100 }]);
+  });
+
+  it("a step does not continue without a default that its correction declares", async () => {
+    const { deploy } = await start(endWith({ dollars: key }));
+    const deployStep = (schema: z.ZodType, toRow: Convert) =>
+      deploy(define(cents, 2, inPages(table(schema), toRow)));
+    await expect(deployStep(dollars, stopAt(key))).rejects.toMatchObject(failed);
+    const owed = dollars.extend({ isOwed: z.boolean().default(true) });
+    const toOwed: Convert = (row) => ({ cents: row.isOwed ? row.dollars * 100 : 0 });
+    await expect(deployStep(owed, toOwed)).rejects.toThrow("lacks the default of isOwed");
+    const loosened = dollars.extend({ isOwed: z.boolean().optional() });
+    expect(await deployStep(loosened, toCents)).toEqual(converted);
+  });
+
+  it("an admin repairs a row whose unique value a converted row has taken", async () => {
+    const users = table<Row>().unique("name", ["name"]);
+    const rows = createRows((at) => ({ name: at === key ? "n0" : `N${at}` }), length);
+    const { deploy, connectAs, run, world } = await start(rows, users);
+    const toLowerCase = convert(users, ({ name }) => ({ name: name.toLowerCase() }));
+    await expect(deploy(define(users, 2, toLowerCase))).rejects.toThrow("unique index name");
+    const admin = connectAs("admin");
+    expect((await run(admin.describe())).failedRow).toEqual({ table: "users", key });
+    await run(admin.edit([{ table: "users", key, value: { name: "A" } }]));
+    await world.runFor(15_000);
+    const { rows: first } = await run(admin.page({ table: "users", index: "name", limit: 2 }));
+    expect(first).toMatchObject([{ key, value: { name: "a" } }, { key: 0 }]);
+  });
+
   it("a corrected release converts each row once, in any order of its tables", async () => {
     const { deploy, run, leader, read } = await start(endWith({ dollars: key }));
     await run(leader().commands.put(["others", 0, [{ dollars: 1 }]]));
@@ -120,6 +167,7 @@ describe("after a migration has failed", () => {
     const deployRows = (rows: Record<string, Convert>) => deploy(define(cents, 2, { from, rows }));
     await expect(deployRows({ others: toCents, users: stopAt(key) })).rejects.toMatchObject(failed);
     await expect(deployRows({ others: toCents })).rejects.toThrow("users is half converted");
+    await expect(deployRows({ users: toCents })).rejects.toThrow("others is converted");
     const step = define(
       cents,
       2,

@@ -77,6 +77,16 @@ describe("a migration after a skipped release", () => {
     expect(await (await start([{ price: 1 }])).deploy(last)).toEqual([{ total: 107 }]);
   });
 
+  it("keeps a field that no declaration has in a renamed table", async () => {
+    const move = inSteps({ others: table(price) }, ({ db }) => {
+      for (const { key, value } of db.others.range()) db.users.set(key, value);
+    });
+    const { deploy, run, leader } = await start([]);
+    const rows = [{ price: 1 }, { price: 2, fax: "removed" }];
+    await run(leader().commands.put(["others", 0, rows]));
+    expect(await deploy(define(table(price), 2, move))).toEqual(rows);
+  });
+
   it("keeps a generated default that it has copied to another table", async () => {
     const users = table(price.extend({ id: z.string().default(() => randomUUID()) }));
     const copy = inSteps({ users }, ({ db }, cursor) => {
@@ -156,6 +166,25 @@ describe("a migration with rows", () => {
     const all = createRows((key) => key, length);
     expect(rows.map(({ cents }) => cents / 100)).toEqual(all.filter((key) => key % 3 !== 0));
     expect(keys).toEqual(all);
+  });
+
+  it.each<[string, (rank: number) => number]>([
+    ["shifts", (rank) => rank + 1],
+    ["reverses", (rank) => 600 - rank],
+  ])("%s the values of a unique index", async (_, toRank) => {
+    const users = table<Row>().unique("rank", ["rank"]);
+    const rows = createRows((rank) => ({ rank }), 601);
+    const { deploy, run, connectAs, leader } = await start(rows, users);
+    const toRow = ({ rank }: Row) => ({ rank: toRank(rank) });
+    expect(await deploy(define(users, 2, convert(users, toRow)))).toEqual(rows.map(toRow));
+    const page = await run(
+      connectAs("admin").page({ table: "users", index: "rank", limit: 1_000 }),
+    );
+    const keys = [...rows.keys()].sort((a, b) => toRank(a) - toRank(b));
+    expect(page.rows.map(({ key }) => key)).toEqual(keys);
+    await expect(run(leader().commands.put(["users", -1, [{ rank: 7 }]]))).rejects.toMatchObject({
+      code: "UNIQUE_VIOLATION",
+    });
   });
 
   it("ends a page before the converters' reads reach the limit of a handler", async () => {

@@ -1,5 +1,7 @@
-import { encodeKey } from "../../data/encoding/keys.ts";
+import { encodeKey, getTableName } from "../../data/encoding/keys.ts";
+import { parseStoredRow } from "../../data/tables/defaults.ts";
 import type { RowEdit } from "../../definition/admin.ts";
+import type { TableDefinition } from "../../definition/define-table.ts";
 import type { StoreDefinition } from "../../definition/definition.ts";
 import type { ReadTransaction } from "../../execution/executor/transaction.ts";
 import { MigrationPlan } from "../../schema/migration-plan.ts";
@@ -26,10 +28,22 @@ export function withPendingMigration(
   return ({ table, key }) => {
     const from = readers.get(table)?.from.get(table);
     if (from === undefined) return tables;
-    // Only the operator knows whether a `step` has passed the row, and so which format it needs.
-    if (cursor !== undefined && rowsCursor === undefined)
-      return { [table]: { ...from, schema: undefined } };
-    const isNew = rowsCursor && isConverted(rowsCursor, table, encodeKey(table, key));
-    return { [table]: isNew ? (plan.next.get(table) ?? { ...from, schema: undefined }) : from };
+    const next = plan.next.get(table) ?? { ...from, schema: undefined };
+    const rowKey = encodeKey(table, key);
+    const isNew = rowsCursor
+      ? isConverted(rowsCursor, table, rowKey)
+      : cursor !== undefined && !fits(view, rowKey, from) && fits(view, rowKey, next);
+    return { [table]: isNew ? next : from };
   };
+}
+
+/**
+ * The cursor of a `step` does not say which rows it has passed. But all rows have fit `from` before
+ * the first step, so one that now fits only the next declaration is converted.
+ */
+function fits(view: ReadTransaction, rowKey: string, { schema }: TableDefinition): boolean {
+  const stored = view.reader.get(rowKey);
+  if (stored === undefined || schema === undefined) return true;
+  const row = view.getStructures(getTableName(rowKey)).decode(stored);
+  return parseStoredRow(schema, row).issues.length === 0;
 }
