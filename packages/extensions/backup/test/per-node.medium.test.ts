@@ -66,6 +66,44 @@ describe("a member's own backup", () => {
     expect((await replay()).rows.size).toBe(2);
   });
 
+  it("refuses the time at which it recorded a late entry, if its history ends there", async () => {
+    const cluster = await startPerNode();
+    const { id } = cluster.follower();
+    cluster.crash(id);
+    await cluster.mark();
+    await cluster.run(cluster.leader().files.put("large", large));
+    await cluster.mark();
+    await cluster.world.runFor(5_000);
+    // The file holds back the last write.
+    cluster.getDisk(id).before = (operation, name) => {
+      if (operation === "put" && name.includes("/files/")) throw new Error("EIO");
+    };
+    await cluster.start(id);
+    await cluster.world.runFor(5_000);
+    const { rows, createdAt: time } = await cluster.read(id).replay();
+    expect(rows.size).toBe(2);
+    expect((await cluster.read(cluster.leader().id).replay()).rows.size).toBe(3);
+    await expect(cluster.read(id).replay({ time })).rejects.toThrow(/ends before/);
+  });
+
+  it("uploads the files again after its disk was rolled back", async () => {
+    const cluster = await startPerNode();
+    const { id } = cluster.follower();
+    const { objects } = cluster.getDisk(id);
+    const old = new Map(objects);
+    await cluster.run(cluster.leader().files.put("large", large));
+    await cluster.mark();
+    await cluster.waitForBackup();
+    objects.clear();
+    for (const [name, bytes] of old) objects.set(name, bytes);
+    await cluster.mark();
+    await cluster.waitForBackup();
+    expect(await cluster.read(id).replay()).toMatchObject({
+      rows: { size: 3 },
+      files: { count: 1, lostCount: 0 },
+    });
+  });
+
   it.each(["crash", "wipe"] as const)("continues after a %s with a gap", async (fault) => {
     const cluster = await startPerNode({ trailingEntries: 0 });
     const { id } = cluster.follower();
@@ -309,13 +347,15 @@ it("raises no alarm on the followers of a real share, even if one pauses", async
   expect(JSON.stringify(alarms)).not.toContain("backupLate");
 });
 
-it("forms no empty cluster while most members have a backup", async () => {
+it.each([1, 3])("forms no empty cluster while only node %i has a backup", async (id) => {
   const cluster = await startPerNode();
   cluster.wipe(...ids);
-  cluster.getDisk(1).objects.clear();
+  for (const other of others(id)) cluster.getDisk(other).objects.clear();
   await cluster.start();
   await cluster.expectNoLeader(20_000);
-  expect(cluster.logs.join("\n")).toMatch(/^2 warn .* has a backup of cluster test/m);
+  expect(cluster.logs.join("\n")).toMatch(RegExp(`^${id} warn .* has a backup of cluster`, "m"));
+  for (const one of ids) await cluster.restart(one);
+  await cluster.expectNoLeader(10_000);
 });
 
 it("changes from a share to perNode with a rolling restart, and back", async () => {

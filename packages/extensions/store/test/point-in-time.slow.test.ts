@@ -65,6 +65,40 @@ it.each([1, 2, 3])(
   },
 );
 
+it("restores the same exact time from each member's own backup, even a late one", async () => {
+  const disks = [1, 2, 3].map(() => new MemoryDestination());
+  const cluster = await startCluster(ledger, {
+    options: (id) => ({
+      tickMs: 50,
+      backup: { destination: disks[id - 1] as MemoryDestination, perNode: true, maxLagMs: 400 },
+    }),
+  });
+  const { world, run } = cluster;
+  const host = world.process("operator");
+  await world.runUntil(() => disks.every((disk) => disk.find("histories/").length > 0));
+  await world.runFor(1_000);
+  const moments: { time: number; revision: number }[] = [];
+  for (let round = 0; round < 3; round++) {
+    const { id } = cluster.leader().cluster;
+    cluster.crash(id);
+    const revision = await run((await cluster.elect()).commands.write());
+    await world.runFor(50);
+    moments.push({ time: Math.floor(host.clock.wallTime()), revision });
+    await world.runFor(50);
+    await run(cluster.leader().commands.write());
+    await world.runFor(3_000);
+    await cluster.start(id);
+    await world.runFor(2_000);
+  }
+  for (const destination of disks)
+    for (const { time, revision } of moments) {
+      const createStateMachine = () => createStoreMachine("ledger", memoryEngine(), host);
+      await run(replayBackup({ destination }, "/past", { createStateMachine, time }, host));
+      const { rows } = await run((await run(openBackup("/past", host))).page({ table: "rows" }));
+      expect(Math.max(...rows.map(({ value }) => value as number))).toBe(revision);
+    }
+});
+
 it("replays the same bytes each time, so that separately restored members bootstrap", async () => {
   const destination = new MemoryDestination();
   const { world, run, leader } = await startCluster(ledger, {
