@@ -128,6 +128,21 @@ it("stops unless the node is known to have all that its continuous backup has", 
   });
 });
 
+it("stops with perNode, because it cannot see the other members' backups", async () => {
+  const lone = await createSingleNode(join(temporaryDirectory(), "lone"));
+  const backup = { destination: join(lone.directory, "backups"), perNode: true, maxLagMs: 200 };
+  const config = lone.configure("node", { backup });
+  const node = await started(config);
+  await expect.poll(() => node.status().lastBackupAt, { timeout: 20_000 }).not.toBeNull();
+  await node.close();
+  const recover = (...flags: string[]) => octopii("recover", "--config", config, "--yes", ...flags);
+  expect(await recover()).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/another member's backup may have more.*--ignore-backup/),
+  });
+  expect(await recover("--ignore-backup")).toMatchObject({ code: 0 });
+});
+
 it("reads the configuration that OCTOPII_CONFIG names", async () => {
   const lone = await createSingleNode(join(temporaryDirectory(), "lone"));
   vi.stubEnv("OCTOPII_CONFIG", lone.configure("node", {}));

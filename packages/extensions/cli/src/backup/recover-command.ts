@@ -1,4 +1,4 @@
-import { type BackupSource, listBackups } from "@octopii/backup";
+import { type ContinuousBackupOptions, listBackups } from "@octopii/backup";
 import { inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
 import type { Command } from "commander";
 import { toAction } from "../command/command.ts";
@@ -11,7 +11,7 @@ const help = `
 Use this command only when a majority of the voters have permanently lost their
 data. Run it without --yes on every surviving node, and choose the node with the
 highest last term. Among equals, choose the one with the highest last index.
-The command stops if the node's continuous backup may have more than the node.
+The command stops if a continuous backup may have more than the node.
 
 A corrupt or quarantined log is repaired: the node keeps its entries up to the
 first gap that its snapshot does not cover.
@@ -49,7 +49,7 @@ async function recover(
 ): Promise<void> {
   const node = readStoppedNodeConfig(config);
   const { cluster, discovery } = node;
-  const backup = node.backup as BackupSource | undefined;
+  const backup = node.backup as ContinuousBackupOptions | undefined;
   const found = backup && !ignoreBackup ? await inspectNode(node) : undefined;
   const problem = backup && found && (await compareWithBackup(found, backup));
   const recovered = yes === true && !problem;
@@ -82,7 +82,7 @@ async function recover(
 /** Returns why the backup may have writes that the node lacks, or null if it has none. */
 async function compareWithBackup(
   { clusterId, lastIndex, commitIndex, missingFiles }: RecoveryInfo,
-  { destination }: BackupSource,
+  { destination, perNode }: ContinuousBackupOptions,
 ): Promise<string | null> {
   const current = await listBackups({ destination }).then(
     (all) => all.at(-1),
@@ -98,6 +98,9 @@ async function compareWithBackup(
   // Entries that are not known to be committed may differ from those that the backup has.
   if (end.index > Math.min(lastIndex, commitIndex))
     return `The continuous backup ${end.index > lastIndex ? "has" : "may have"} more than this node: it reaches entry ${end.index}, from ${new Date(end.time).toISOString()}. ${remedy}`;
+  // A node's own backup has only what that node had. The lost members may have been further ahead.
+  if (perNode)
+    return `With backup.perNode, another member's backup may have more than this node, whose own reaches revision ${end.revision}. Run "octopii backup list" on each backup disk that has survived. If one reaches further, restore it instead.`;
   if (missingFiles === undefined) return null;
   return `The continuous backup may have the files that this node lacks. ${remedy} The folder "blobs" of a restored directory can be copied too.`;
 }
