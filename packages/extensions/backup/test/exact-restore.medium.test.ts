@@ -37,6 +37,25 @@ describe("a restore", () => {
       );
   });
 
+  it("refuses a time that the leader forgot while the share was unmounted", async () => {
+    const { world, run, leader, destination, write, replay, now } = await startWithObjects(1);
+    const unmounted = new Map(destination.objects);
+    destination.objects.clear();
+    await world.runFor(15_000);
+    await write();
+    const time = now();
+    for (const _ of [1, 2, 3]) await write();
+    await run(leader().snapshot());
+    await world.runFor(1_000);
+    destination.objects.clear();
+    for (const [name, bytes] of unmounted) destination.objects.set(name, bytes);
+    await world.runFor(15_000);
+    expect((await replay()).rows.size).toBe(6);
+    await expect(replay({ time }).then(({ rows }) => [...rows.keys()])).rejects.toMatchObject(
+      failure("INVALID", "Select a revision"),
+    );
+  });
+
   it("fails without its newest object, and names the last revision that it can restore", async () => {
     const { destination, replay, crash } = await startWithObjects(3);
     crash(1);
