@@ -126,6 +126,8 @@ export class Leadership {
       // because it costs two round trips.
       const { appliedIndex, lastIndex } = cluster.status();
       if (!signal.aborted && appliedIndex < lastIndex - 1) await reads.barrier();
+      // The entry that records the cluster's version may be among the unapplied ones.
+      if (!signal.aborted && this.findVersionError() !== null) await reads.barrier();
       // Core would refuse each entry, and the handlers' attempts would count as crashes.
       while (!signal.aborted && this.findVersionError() !== null)
         await sleep(scheduler, retryDelayMs, signal);
