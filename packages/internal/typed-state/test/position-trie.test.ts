@@ -16,6 +16,7 @@ const patterns: Record<string, (random: Random) => number> = {
 function expectSame([trie, model]: Version, probes: readonly number[]): void {
   const sorted = [...model.values()].sort((a, b) => a.position - b.position);
   expect(trie.read(minPosition, 1, Infinity)).toEqual(sorted);
+  expect(trie.last).toBe(sorted.at(-1));
   for (const from of probes) {
     const [upward, downward] = [
       sorted.filter(({ position }) => position >= from),
