@@ -40,6 +40,8 @@ export interface Rollout {
   readonly migratesFrom: number;
   /** The version of the applied state. */
   readonly stored: StoredVersion;
+  /** Whether all migrations commit in one step, so that a failure changes nothing. */
+  readonly isAtomic?: boolean;
   /** Called once, when the node starts. */
   attach(controller: RolloutController): void;
   /** Runs the next step, if there is one, and keeps none of its changes. Throws if it fails. */

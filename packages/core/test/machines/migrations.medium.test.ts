@@ -344,3 +344,48 @@ it("runs no call of an older version that needs a higher release", async () => {
   const { run, node } = await startCluster(next.create, { size: 1 });
   await expect(run(hotfix.client(node(1)).run())).rejects.toThrow("needs version 1, release 5");
 });
+
+describe("on the only voter", () => {
+  const from = { count: 1 };
+
+  async function deploy(convert: (state: typeof from) => unknown) {
+    const old = define(from);
+    const cluster = await startCluster(old.create, { size: 1 });
+    await cluster.run(old.client(cluster.node(1)).all());
+    const next = define(from, { from, run: convert });
+    await cluster.restart(1, next.create);
+    await cluster.world.runFor(3_000);
+    return { ...cluster, old, next };
+  }
+
+  it("runs a migration once, and becomes ready", async () => {
+    const convert = vi.fn(({ count }: typeof from) => ({ count: 10 * count }));
+    const { run, node, next } = await deploy(convert);
+    expect(node(1).status().cannotUseState).toBeUndefined();
+    expect(await run(next.client(node(1)).all())).toEqual({ count: 10 });
+    expect(convert).toHaveBeenCalledOnce();
+  });
+
+  it("stays unready after a failure, which changes nothing", async () => {
+    const convert = vi.fn((state: typeof from) => {
+      state.count = 2;
+      throw new Error("faulty");
+    });
+    const { run, node, restart, old } = await deploy(convert);
+    expect(node(1).status()).toMatchObject({
+      cannotUseState: true,
+      alarms: [{ type: "deployStuck" }],
+    });
+    expect(convert).toHaveBeenCalledOnce();
+    expect(await run(old.client(await restart(1, old.create)).all())).toEqual({ count: 1 });
+  });
+
+  it("tries a failed migration again", async () => {
+    const convert = vi.fn(() => ({ count: 2 }));
+    convert.mockImplementationOnce(() => JSON.parse("{"));
+    const { run, node, world, next } = await deploy(convert);
+    await world.runFor(12_000);
+    expect(await run(next.client(node(1)).all())).toEqual({ count: 2 });
+    expect(node(1).status().alarms).toEqual([]);
+  });
+});

@@ -27,6 +27,7 @@ export class MigrationCheck {
   gap: string | null = null;
   readonly #node: NodeParts;
   readonly #rollout: Rollout;
+  readonly #isRedundant: () => boolean;
   #hasPassed = false;
   /**
    * A slow trial leaves this node behind, and perhaps disconnected. If it were ready before it has
@@ -39,9 +40,11 @@ export class MigrationCheck {
     readonly retryAt: number;
   } | null = null;
 
-  constructor(node: NodeParts, rollout: Rollout) {
+  /** @param isRedundant - Whether the real migration follows at once, and can serve as the trial. */
+  constructor(node: NodeParts, rollout: Rollout, isRedundant: () => boolean) {
     this.#node = node;
     this.#rollout = rollout;
+    this.#isRedundant = isRedundant;
   }
 
   get hasPassed(): boolean {
@@ -92,6 +95,8 @@ export class MigrationCheck {
     if (!stateMachine.canQuery || !this.#isDue()) return;
     this.gap = gap;
     if (gap !== null) return;
+    // A node that has failed does not migrate, so only a trial can clear its failure.
+    if (this.#failure === null && this.#isRedundant()) return;
     if (rollout.mayTry !== undefined && !isMatching(rollout.stored, rollout.release.version)) {
       const mayTry = await rollout.mayTry().catch(() => false);
       if (!mayTry || !stateMachine.canQuery || !this.#isDue() || this.describeGap()) return;

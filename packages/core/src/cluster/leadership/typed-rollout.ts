@@ -12,6 +12,7 @@ export function createTypedRollout(executor: Executor): Rollout {
     release: { version: hooks.release.version, number: hooks.release.number },
     // A missing migration fails the trial, so this need not exclude any version.
     migratesFrom: 0,
+    isAtomic: true,
     get stored() {
       return { version: hooks.stateVersion };
     },

@@ -6,7 +6,8 @@ import { defineBank } from "./bank.ts";
 
 const { version, blockMs = 0, fault, ...options } = JSON.parse(process.argv[2] as string);
 let startedAt: number | null = null;
-let hasTried = false;
+// The only voter runs no trial.
+let hasTried = options.members.length === 1;
 
 const bank = defineBank(version, () => {
   const isReal = hasTried && node.isLeader;

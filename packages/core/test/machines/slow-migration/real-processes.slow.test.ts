@@ -127,7 +127,7 @@ it.each(sizes)(
     if (!isLong) return;
     const { startedAt, durationMs = 0 } = realRuns[0] as (typeof realRuns)[0];
     const next = writtenAt.findIndex((at) => at > startedAt + durationMs / 2);
-    // A single node also serves nothing during its restart and its trial, which do not count.
+    // A single node also serves nothing during its restart, which does not count.
     const pausedAt = size === 1 ? startedAt : (writtenAt[next - 1] as number);
     const pauseMs = Math.round((writtenAt[next] as number) - pausedAt);
     console.log(`${size} nodes, ${rows} rows: ran ${durationMs} ms, paused ${pauseMs} ms`);
