@@ -40,7 +40,7 @@ export class MigrationCheck {
     readonly retryAt: number;
   } | null = null;
 
-  /** @param isRedundant - Whether the real migration follows at once, and can serve as the trial. */
+  /** @param isRedundant - Whether the real migration follows at once, and replaces the trial. */
   constructor(node: NodeParts, rollout: Rollout, isRedundant: () => boolean) {
     this.#node = node;
     this.#rollout = rollout;
