@@ -185,7 +185,12 @@ type ServerOptions = Parameters<typeof startRaftServer>[0];
 
 /** Flattens `tuning`, and drops the options that only core has. The server validates the rest. */
 function toServerOptions(nodeOptions: NodeOptions): ServerOptions {
-  const { tuning, closeTimeoutMs: _closeTimeoutMs, ...options } = nodeOptions;
+  const {
+    tuning,
+    closeTimeoutMs: _closeTimeoutMs,
+    revealErrors: _revealErrors,
+    ...options
+  } = nodeOptions;
   const { shippingLane: _shippingLane, ...raftOptions } = tuning ?? {};
   return { ...options, ...raftOptions } as ServerOptions;
 }
