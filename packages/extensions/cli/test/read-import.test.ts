@@ -139,11 +139,15 @@ describe("the records of an import", () => {
       '{"id":1,"a":2,"id":3}',
       '{"id":1,"a":{"b":1,"b":2}}',
       '{"a":{"id":"id"},"id":1}',
+      '{"id" :1,"id"\t:2}',
+      '{"id":1,"a":"\\":"}',
     ];
     expect(await read(lines.join("\n"))).toEqual([
       problem('1: Two fields have the name "id"'),
       problem('2: Two fields have the name "b"'),
       { a: { id: "id" }, id: 1 },
+      problem('4: Two fields have the name "id"'),
+      { id: 1, a: '":' },
     ]);
   });
 

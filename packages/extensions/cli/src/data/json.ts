@@ -92,6 +92,7 @@ export function toJson(value: unknown): JsonValue {
   if (Object.is(value, -0)) return { $number: "-0" };
   if (typeof value === "number" && !Number.isFinite(value)) return { $number: String(value) };
   if (typeof value !== "object" || value === null) return value as JsonValue;
+  if (isRecord(value)) return toJsonFields(value);
   if (Array.isArray(value)) return Array.from(value, toJson);
   if (types.isDate(value)) return { $date: value.toISOString() };
   if (Buffer.isBuffer(value)) return { $buffer: value.toString("base64") };
@@ -102,6 +103,10 @@ export function toJson(value: unknown): JsonValue {
   if (types.isMap(value)) return { $map: Array.from(value, toJson) };
   const temporal = toTemporalText(value);
   if (temporal !== undefined) return { [`$Temporal.${temporal.type}`]: temporal.text };
+  return toJsonFields(value);
+}
+
+function toJsonFields(value: object): JsonValue {
   const fields = mapValues(value, toJson);
   return findTag(fields) === undefined ? fields : { $object: fields };
 }
@@ -216,7 +221,8 @@ export function showKey(key: Key): string {
  * @param indent - Spaces for each level. Default: one line.
  */
 export function showValue(value: unknown, indent?: number): string {
-  return JSON.stringify(toJson(value), null, indent).split("\n").map(escapeText).join("\n");
+  const text = JSON.stringify(toJson(value), null, indent);
+  return indent === undefined ? escapeText(text) : text.split("\n").map(escapeText).join("\n");
 }
 
 /** Like {@link showValue}, but shortens a long value for an error message. */
@@ -236,11 +242,13 @@ function findTag(record: object): string | undefined {
 }
 
 /**
- * Converts each value of an object. Uses `Object.fromEntries`, because assigning a field named
- * `__proto__` would set the prototype instead of creating the field.
+ * Converts each value of an object. It copies the fields first, because assigning `__proto__` to an
+ * object that lacks such a field would set the prototype instead.
  */
 function mapValues<T>(record: object, convert: (value: unknown) => T): Record<string, T> {
-  return Object.fromEntries(Object.entries(record).map(([name, item]) => [name, convert(item)]));
+  const copy: Record<string, unknown> = { ...record };
+  for (const name of Object.keys(copy)) copy[name] = convert(copy[name]);
+  return copy as Record<string, T>;
 }
 
 function readText(pattern: RegExp, convert: (text: string) => unknown): Tag["read"] {

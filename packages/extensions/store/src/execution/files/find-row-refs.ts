@@ -1,16 +1,20 @@
 import { findFileRefs } from "@octopii/common/file-refs";
 import { getTableName } from "../../data/encoding/keys.ts";
-import { asBuffer } from "../../data/encoding/rows.ts";
 import { decodeValue } from "../../data/encoding/values.ts";
 import type { RowAccess } from "../../data/tables/row-access.ts";
 
 /** CBOR's tag 48016. It precedes a text that has a byte order mark or an unpaired surrogate. */
-const utf16Tag = Uint8Array.of(0xd9, 0xbb, 0x90);
+const utf16Tag = "\xd9\xbb\x90";
+const utf16TagBytes = Buffer.from(utf16Tag, "latin1");
+/** Up to this size, copying a value into a string costs no more than searching its bytes twice. */
+const maxCopiedBytes = 512;
 
 /** Such a text is stored as UTF-16, which puts a zero byte after each character of a reference. */
 function findValueRefs(value: Uint8Array): string[] | null {
-  if (!Buffer.prototype.includes.call(value, utf16Tag)) return findFileRefs(value);
-  return findFileRefs(asBuffer(value).toString("latin1").replaceAll("\0", ""));
+  if (value.length > maxCopiedBytes && !Buffer.prototype.includes.call(value, utf16TagBytes))
+    return findFileRefs(value);
+  const text: string = Buffer.prototype.toString.call(value, "latin1");
+  return findFileRefs(text.includes(utf16Tag) ? text.replaceAll("\0", "") : text);
 }
 
 /** Returns the references in a row's key and in its encoded value, or null. */

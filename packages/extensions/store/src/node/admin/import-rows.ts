@@ -14,6 +14,7 @@ import {
   toUnknownIssue,
 } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
+import { copyPlain, notPlain } from "../../data/encoding/copy-plain.ts";
 import { decodeKey, encodeKey, formatKey, getPrefixRange } from "../../data/encoding/keys.ts";
 import { decodeValue, encodeValue } from "../../data/encoding/values.ts";
 import { fillDefaults, restartBackfill } from "../../data/tables/defaults.ts";
@@ -167,8 +168,7 @@ function applySchema(
 ): unknown {
   const { table, value } = row;
   // Pass a copy, because a schema may change its input.
-  const copy = decodeValue(encodeValue(value, `A value of table ${table}`));
-  const { output, issues, unknownFields } = inspectRow(table, schema, copy);
+  const { output, issues, unknownFields } = inspectRow(table, schema, copyValue(table, value));
   const problems =
     issues.length > 0 || validation === "lenient" ? issues : unknownFields.map(toUnknownIssue);
   if (problems.length > 0) {
@@ -176,10 +176,16 @@ function applySchema(
     throw reject("VALUE_REJECTED", row, message);
   }
   if (validation === "lenient" || isSameValue(output, value)) return value;
-  const storable = decodeValue(encodeValue(output, `A value of table ${table}`));
+  const storable = copyValue(table, output);
   if (validation === "coerce" || isSameValue(storable, value)) return storable;
   const change = describeChange(value, storable, []);
   throw reject("VALUE_CHANGED", row, `The schema of table ${table} would change ${change}.`);
+}
+
+/** Returns a value as it would be read after it has been stored. */
+function copyValue(table: string, value: unknown): unknown {
+  const copy = copyPlain(value, Infinity);
+  return copy === notPlain ? decodeValue(encodeValue(value, `A value of table ${table}`)) : copy;
 }
 
 /** Describes the first difference between two values. */
