@@ -61,6 +61,10 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     needsGc: true,
     run: async () => (await import("./store/blocking.ts")).benchStoreBlocking(),
   },
+  bulk: {
+    summary: "imports, exports, index builds, migrations and calls with many rows",
+    run: async () => (await import("./bulk/bulk.ts")).benchBulk(),
+  },
   large: {
     summary: "a new node's log replay, against rsync, and the peaks of memory and disk",
     run: async () => (await import("./load/large.ts")).benchLarge(),
