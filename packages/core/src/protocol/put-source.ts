@@ -1,6 +1,13 @@
 import { createHash, hash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { concatBytes, copyBytes, findBytesError, getStamp, orAborted } from "@octopii/common";
+import {
+  concatBytes,
+  copyBytes,
+  findBytesError,
+  freeBytes,
+  getStamp,
+  orAborted,
+} from "@octopii/common";
 import type { Scheduler } from "@octopii/interfaces";
 import { CoreError } from "../types/errors.ts";
 import type { UploadOptions } from "../types/files.ts";
@@ -12,6 +19,8 @@ export const maxInlineBytes: number = 48 * 1024;
 const partBytes = 1024 * 1024;
 /** A source that computes tiny chunks never waits, and would block the event loop. */
 const chunksPerTurn = 1_024;
+
+type Parts = AsyncGenerator<Uint8Array, void, void>;
 
 interface Expectations extends Pick<UploadOptions, "size" | "checksum" | "maxBytes"> {
   /** Whether a stream that has ended lacks the rest of its content. */
@@ -44,6 +53,8 @@ export class PutSource {
   readonly #expected: Expectations;
   /** The first chunks. Only the last can be the caller's memory. Null once they are dropped. */
   #head: Uint8Array[] | null = [];
+  /** The chunks of the head that are copies, and that only readers have seen. */
+  readonly #copies: Uint8Array[] = [];
   /** Null for a buffer, and after the stream's end. */
   #stream: AsyncIterator<Uint8Array> | null = null;
   /** The CRC-32 of a large buffer at the time of the call. */
@@ -105,6 +116,7 @@ export class PutSource {
       bytes = copyBytes(bytes);
       if (crc32(bytes) !== this.#stamp) this.#failChanged("modified");
     } else if (head.length !== 1) bytes = concatBytes(head);
+    for (const copy of this.#copies.splice(0)) if (copy !== bytes) freeBytes(copy);
     this.#head = [bytes];
     if (this.#expected.checksum !== undefined) this.#checkChecksum(hash("sha256", bytes, "hex"));
     return bytes;
@@ -116,7 +128,15 @@ export class PutSource {
    * @param mayContinue - Awaited before the first read that cannot be repeated.
    */
   read(signal: AbortSignal, mayContinue?: Promise<void>): AsyncGenerator<Uint8Array, void, void> {
-    const parts = this.#readParts(signal, mayContinue);
+    return this.#withChecksum(this.#readParts(signal, mayContinue, false));
+  }
+
+  /** Like {@link read}, but it cannot be repeated, and so frees the chunks that were read ahead. */
+  consume(signal: AbortSignal): Parts {
+    return this.#withChecksum(this.#readParts(signal, undefined, true));
+  }
+
+  #withChecksum(parts: Parts): Parts {
     return this.#expected.checksum === undefined ? parts : this.#verify(parts);
   }
 
@@ -132,6 +152,7 @@ export class PutSource {
   async *#readParts(
     signal: AbortSignal,
     mayContinue: Promise<void> | undefined,
+    isLastRead: boolean,
   ): AsyncGenerator<Uint8Array, void, void> {
     let unreadBytes = this.#size;
     let crc = 0;
@@ -144,10 +165,12 @@ export class PutSource {
     }
     if (unreadBytes !== 0) this.#failChanged("detached or resized");
     if (crc !== (this.#stamp ?? 0)) this.#failChanged("modified");
+    if (isLastRead) for (const copy of this.#copies.splice(0)) freeBytes(copy);
     if (this.#stream === null) return;
     if (mayContinue !== undefined) await orAborted(mayContinue, signal);
     signal.throwIfAborted();
     this.#head = null;
+    this.#copies.length = 0;
     for (let chunk = await this.#next(signal); chunk !== null; chunk = await this.#next(signal)) {
       const { length } = chunk;
       if (length <= partBytes) yield chunk;
@@ -160,7 +183,10 @@ export class PutSource {
    * A stream may reuse its buffer for the next chunk, which is read only while the head is small.
    */
   #keep(chunk: Uint8Array, maxBytes: number): void {
-    if (chunk.length > 0) this.#head?.push(this.#size <= maxBytes ? copyBytes(chunk) : chunk);
+    if (chunk.length === 0) return;
+    const kept = this.#size <= maxBytes ? copyBytes(chunk) : chunk;
+    if (kept !== chunk) this.#copies.push(kept);
+    this.#head?.push(kept);
   }
 
   async #next(signal: AbortSignal): Promise<Uint8Array | null> {

@@ -64,3 +64,49 @@ it("ends a waiting put at its own timeout, although the one ahead has a longer o
   await expect(run(put)).rejects.toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome: "failed" });
   expect(world.now() - startedAt).toBeLessThan(1_200);
 });
+
+it("sends a lone file of 200 kB to the voters, and lets them fetch those of a burst", async () => {
+  const { run, world, leader, listCopies } = await startLinked({ mbits: 1_000, roundTripMs: 10 });
+  const { files, id } = leader();
+  const content = createContent(200_000);
+  /** A file that the voters fetch is first written to the folder of incoming files. */
+  async function countFetched(names: string[]): Promise<number> {
+    const seen = new Set<string>();
+    let isDone = false;
+    const puts = Promise.all(names.map((name) => files.put(name, content)));
+    puts.finally(() => (isDone = true)).catch(() => undefined);
+    await world.runUntil(() => {
+      for (const path of listCopies(id)) if (path.includes("/incoming/")) seen.add(path);
+      return isDone;
+    });
+    await puts;
+    return seen.size;
+  }
+  await run(files.put("first", content));
+  expect(await countFetched(["lone"])).toBe(0);
+  expect(await countFetched(count(16).map(String))).toBeGreaterThan(8);
+});
+
+it.each(["its leader is cut off", "its node is paused"])(
+  "finishes a burst if %s",
+  async (fault) => {
+    const cluster = await startLinked({ mbits: 20, roundTripMs: 10 });
+    const { run, world } = cluster;
+    const { files, id } = cluster.follower();
+    let doneCount = 0;
+    const put = (at: number) =>
+      files
+        .put(`${at}`, createContent(at % 2 === 0 ? 20_000 : 140_000), { timeoutMs: 4_000 })
+        .then(() => doneCount++);
+    const puts = Promise.all(count(24).map(put));
+    await world.runUntil(() => doneCount >= 6);
+    if (fault === "its leader is cut off") world.network.isolate(`n${cluster.leader().id}`);
+    else {
+      cluster.getProcess(id).pause();
+      await world.runFor(9_000);
+      cluster.getProcess(id).resume();
+    }
+    await run(puts);
+    expect(doneCount).toBe(24);
+  },
+);

@@ -1,4 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
+import { maxInlineBytes } from "../../protocol/put-source.ts";
 import { maxRetryDelayMs } from "../../protocol/retry.ts";
 import { watchProgress } from "../../protocol/watch-progress.ts";
 import { CoreError, isCoreError } from "../../types/errors.ts";
@@ -11,11 +12,15 @@ export const maxOverheadBytes = 384;
 const maxTurnBytes = 512 * 1024;
 /** Every command waits behind the files that are ahead of it in the log. */
 const logQueueMs = 50;
+/** Commands overtake the requests that carry a file, unless those are already on the link. */
+const sendQueueMs = 300;
 /**
- * Commands overtake the copies that wait for a stream or a disk. Many copies at once also share the
- * fsyncs of their folder, so they may wait longer.
+ * Flow control keeps the link's queue short for any number of fetches, so their delay is mostly
+ * that of busy nodes. Fewer puts would then share fewer fsyncs and appends, and be slower still.
  */
-const copyQueueMs = 300;
+const fetchQueueMs = 3_000;
+/** Sending a file saves a lone put time. It costs more CPU, as RPC frees only streams' buffers. */
+const maxSendingPuts = 4;
 
 /**
  * Decides when each of a node's puts may begin, and tracks their common progress. Waiting does not
@@ -28,8 +33,10 @@ const copyQueueMs = 300;
 export class PutQueue {
   /** For the files that travel in the log. */
   readonly logged: PutWindow;
-  /** For the staged files that wait in memory, and for those that wait on the disk. */
-  readonly small: PutWindow;
+  /** For the staged files that wait in memory, and that this node sends or the voters fetch. */
+  readonly sent: PutWindow;
+  readonly fetched: PutWindow;
+  /** For those that wait on the disk. */
   readonly large: PutWindow;
   /** Grows whenever the cluster advances any put. */
   progress = 0;
@@ -48,13 +55,25 @@ export class PutQueue {
     // A member's report of its backlog cannot stop the entries that are already on their way.
     const getMaxBytes = (): number => files.logRoom.maxUnsavedBytes;
     this.logged = new PutWindow(clock, { maxPuts: 256, minQueueMs: logQueueMs, getMaxBytes });
-    this.small = new PutWindow(clock, { maxPuts: 256, minQueueMs: copyQueueMs });
-    this.large = new PutWindow(clock, { maxPuts: 64, minQueueMs: copyQueueMs });
+    this.sent = new PutWindow(clock, { maxPuts: 256, minQueueMs: sendQueueMs });
+    this.fetched = new PutWindow(clock, { maxPuts: 64, minQueueMs: fetchQueueMs });
+    this.large = new PutWindow(clock, { maxPuts: 64, minQueueMs: fetchQueueMs });
   }
 
   /** The puts that have a turn. */
   get runningCount(): number {
-    return this.logged.runningCount + this.small.runningCount + this.large.runningCount;
+    const { logged, sent, fetched, large } = this;
+    return logged.runningCount + sent.runningCount + fetched.runningCount + large.runningCount;
+  }
+
+  /** Whether to send a staged file that is in memory to the voters, which otherwise fetch it. */
+  shouldSend(size: number, timeoutMs: number): boolean {
+    if (size <= maxInlineBytes) return true;
+    const { sent, fetched } = this;
+    if (sent.count + fetched.count >= maxSendingPuts) return false;
+    // A message shows no progress until it has arrived, which takes too long on a slow link.
+    const maxSendMs = Math.min(timeoutMs / 4, this.#parts.config.electionTimeoutMs);
+    return sent.isFasterThan(size, maxSendMs) || fetched.isFasterThan(size, maxSendMs);
   }
 
   recordProgress(): void {

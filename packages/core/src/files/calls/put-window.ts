@@ -51,15 +51,20 @@ export class PutWindow {
     this.#limits = limits;
   }
 
+  /** The puts that have a turn or wait for one. */
+  get count(): number {
+    return this.runningCount + this.#waiters.size;
+  }
+
   /** Whether a put of `bytes` would take at most `limitMs` at the rate of the last one. */
   isFasterThan(bytes: number, limitMs: number): boolean {
     const last = this.#last;
-    return bytes * last.elapsedMs < limitMs * last.bytes;
+    return !this.#isStale && bytes * last.elapsedMs < limitMs * last.bytes;
   }
 
   /** Returns undefined if the put must wait. */
   tryAdmit(bytes: number): Turn | undefined {
-    if (this.runningCount === 0 && this.#clock.now() - this.#last.endedAt > maxIdleMs) {
+    if (this.#isStale) {
       this.#windowBytes = minWindowBytes;
       this.#last = { bytes: 0, elapsedMs: 0, endedAt: -Infinity };
     }
@@ -81,6 +86,10 @@ export class PutWindow {
       };
       this.#waiters.add(admit);
     });
+  }
+
+  get #isStale(): boolean {
+    return this.runningCount === 0 && this.#clock.now() - this.#last.endedAt > maxIdleMs;
   }
 
   get #hasRoom(): boolean {
