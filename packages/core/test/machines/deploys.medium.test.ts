@@ -225,7 +225,7 @@ it("refuses a large initial state at startup, and fails only a large command", a
   expect(await run(Promise.all(calls))).toEqual([2, "OCTOPII_TOO_LARGE", 3]);
 });
 
-it("logs the stack of a command's error once a second, and reports no rejection", async () => {
+it("logs the stack of a command's error once in ten seconds, and reports no rejection", async () => {
   const logger = { ...noopLogger, error: vi.fn() };
   const { run, follower, world } = await startCluster(notes.create, { dependencies: { logger } });
   const fail = () =>
@@ -236,7 +236,7 @@ it("logs the stack of a command's error once a second, and reports no rejection"
   const [error] = await run(Promise.all(Array.from({ length: 20 }, fail)));
   expect(error).toMatchObject({ code: "OCTOPII_HANDLER_FAILED", outcome: "failed" });
   expect(isRejection(error)).toBe(false);
-  await world.runFor(1_000);
+  await world.runFor(10_000);
   await run(fail());
   const stack = expect.stringContaining("deploys.medium.test.ts");
   expect(logger.error.mock.calls.map(([fields]) => fields)).toMatchObject([
