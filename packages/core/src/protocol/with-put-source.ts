@@ -98,7 +98,7 @@ function expectFileBody(source: FileSource): void {
 
 function findBodyProblem(getHeader: (name: string) => string): string | undefined {
   if (/^multipart\/form-data\b/i.test(getHeader("content-type")))
-    return "The request's body is a form, not a file. Pass the file's part, from request.formData() or a parser such as busboy.";
+    return "The request's body is a form, not a file. Pass the request to readForm() of @octopii/http.";
   const range = getHeader("content-range");
   if (range !== "" && !isWholeRange(range, getHeader("content-length")))
     return `The request's body is only a part of a file (Content-Range: ${quoteStart(range)}). An upload cannot be resumed, so send the whole file without that header.`;

@@ -37,4 +37,11 @@ export type {
 } from "./module/types.ts";
 export { type RateLimiter, type RateLimitResult, rateLimiter } from "./rate-limit/rate-limiter.ts";
 export { topic } from "./topics/topic.ts";
-export type { Topic, TopicMessage, TopicOffsets, TopicPage, TopicTypes } from "./topics/types.ts";
+export type {
+  Topic,
+  TopicEvent,
+  TopicMessage,
+  TopicOffsets,
+  TopicPage,
+  TopicTypes,
+} from "./topics/types.ts";

@@ -7,9 +7,15 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/inte
  *   address.
  * - `OCTOPII_HTTP_FILE_REPLACED`: A file was replaced between `toFileResponse` and a late first
  *   read of its body. Remedy: Repeat the request.
+ *
+ * `readForm` also uses the shared codes `OCTOPII_INVALID_INPUT` and `OCTOPII_TOO_LARGE`.
  */
 export interface HttpError extends CodedError {
-  readonly code: "OCTOPII_HTTP_LISTEN_FAILED" | "OCTOPII_HTTP_FILE_REPLACED";
+  readonly code:
+    | "OCTOPII_HTTP_LISTEN_FAILED"
+    | "OCTOPII_HTTP_FILE_REPLACED"
+    | "OCTOPII_INVALID_INPUT"
+    | "OCTOPII_TOO_LARGE";
 }
 
 /** The class of {@link HttpError}. */
