@@ -4,6 +4,7 @@ import { createHttpHandler, serveHttp, toErrorResponse } from "@octopii/http";
 import { closeOnSignal, createLogger, startNode } from "@octopii/store";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
+import { except } from "hono/combine";
 import { createApi } from "./api.ts";
 import { readRelease } from "./release.ts";
 import { store } from "./store.ts";
@@ -14,7 +15,8 @@ const logger = createLogger(); // obeys OCTOPII_LOG_JSON and OCTOPII_LOG_LEVEL, 
 const node = await startNode({ ...store, release: readRelease() });
 
 const app = new Hono();
-app.use(bodyLimit({ maxSize: 1024 * 1024 }));
+// The routes under /uploads stream their bodies, so each must set its own `maxBytes`.
+app.use(except("/uploads/*", bodyLimit({ maxSize: 1024 * 1024 })));
 
 // The dashboard, the metrics and the text of a failed health check describe the cluster, and have
 // no authentication. The public port therefore serves only the status of each health check.

@@ -200,6 +200,12 @@ describe("create-app", () => {
     const { server, closed, url, opsUrl } = await startStarter();
     await expectPrivateOps(url, opsUrl);
     await expectBodyLimit(`${url}/deposits`, 1024 * 1024);
+    const attach = async (size: number) => {
+      const body = new FormData();
+      body.append("invoice", new File([new Uint8Array(size)], "invoice.txt"));
+      return (await fetch(`${url}/uploads/ann`, { method: "POST", body })).status;
+    };
+    expect([await attach(2e6), await attach(5e6)]).toEqual([200, 413]);
     server.kill("SIGKILL");
     await closed;
   });
