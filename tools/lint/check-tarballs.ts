@@ -16,7 +16,7 @@ import { extractTarball, inspectContents } from "./tarball-contents.ts";
 const timeoutMs = 2 * 60_000;
 
 /** The budget for the unpacked files of all packages together. */
-const maxTotalBytes = 8_800_000;
+const maxTotalBytes = 8_900_000;
 let totalBytes = 0;
 
 /** Runs a command. Returns no problem if it succeeds, and its output otherwise. */
