@@ -92,9 +92,7 @@ it.each([
         { ...header, position: 10 + routes.length, command: deposit },
         true,
       );
-      // Only a client that is still learning the version may send a command without an order.
-      const learning = { metadata: { clusterVersion: "1" } };
-      routes.push(() => rpc.call(proposeMethod, deposit, learning).then(decodeResult));
+      await expect(run(rpc.call(proposeMethod, deposit))).rejects.toThrow("too old");
       routes.push(() => rpc.call(proposeMethod, resent).then(decodeResult));
       const asMembersOwn = { metadata: { "octopii.forwarded": "" } };
       await expect(run(rpc.call(proposeMethod, deposit, asMembersOwn))).rejects.toThrow("denied");

@@ -3,24 +3,10 @@ import type { NodeId } from "@octopii/interfaces";
 import { toCallerError } from "../../protocol/error-mapping.ts";
 import { type HoldRequest, type HoldState, holdMethod } from "../../protocol/file-methods.ts";
 import { CoreError, isCoreError } from "../../types/errors.ts";
-import type { PutProgress } from "../../types/files.ts";
-import type { FileCallsHost, FilesHost } from "../files-host.ts";
-import { type FileKeeper, holdPollMs } from "../keeper/file-keeper.ts";
+import { holdPollMs } from "../keeper/file-keeper.ts";
+import type { FileParts, PutLimits } from "./file-parts.ts";
 import type { PutQueue } from "./put-queue.ts";
 import { maxWindowBytes, type Turn } from "./put-window.ts";
-
-export interface FileParts extends FilesHost {
-  readonly files: FileKeeper;
-  readonly calls: FileCallsHost;
-}
-
-export interface PutLimits {
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal;
-  /** Aborts `signal`. */
-  readonly fail: (error: unknown) => void;
-  readonly onProgress: (progress: PutProgress) => void;
-}
 
 interface Copy extends HoldState {
   error?: unknown;

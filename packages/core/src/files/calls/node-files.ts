@@ -15,7 +15,7 @@ import {
   isCoreError,
 } from "../../types/errors.ts";
 import type { FileInfo, PutOptions } from "../../types/files.ts";
-import type { FileParts } from "./collect-majority.ts";
+import type { FileParts } from "./file-parts.ts";
 import type { FilePutter } from "./file-putter.ts";
 
 /** The longest that a read waits for the confirmation before it. It covers one data center. */

@@ -7,7 +7,7 @@ import {
 } from "../../protocol/file-entry.ts";
 import type { RetryState } from "../../protocol/retry.ts";
 import { CoreError, isCoreError } from "../../types/errors.ts";
-import type { FileParts } from "./collect-majority.ts";
+import type { FileParts } from "./file-parts.ts";
 import { maxOverheadBytes } from "./put-queue.ts";
 
 const measureEntry = (name: string, size: number): number =>

@@ -3,7 +3,7 @@ import { maxInlineBytes } from "../../protocol/put-source.ts";
 import { maxRetryDelayMs } from "../../protocol/retry.ts";
 import { watchProgress } from "../../protocol/watch-progress.ts";
 import { CoreError, isCoreError } from "../../types/errors.ts";
-import type { FileParts, PutLimits } from "./collect-majority.ts";
+import type { FileParts, PutLimits } from "./file-parts.ts";
 import { PutWindow, type Turn } from "./put-window.ts";
 
 /** More than the entries of a put need beside the content and the name. */

@@ -28,7 +28,7 @@ import { wrapHandler } from "../../protocol/wrap-handler.ts";
 import { CoreError, closedNodeError } from "../../types/errors.ts";
 import type { Files, PutOptions, PutProgress } from "../../types/files.ts";
 import type { NodeOperation } from "../../types/operation.ts";
-import type { FileParts } from "./collect-majority.ts";
+import type { FileParts } from "./file-parts.ts";
 import { FilePutter } from "./file-putter.ts";
 import { NodeFiles } from "./node-files.ts";
 
