@@ -71,6 +71,12 @@ const createPartError = (): HttpError =>
   );
 
 /**
+ * A browser sends a quote in a name as `%22` (HTML standard, multipart/form-data encoding), which
+ * busboy does not undo. Line breaks stay escaped, so that a name cannot add a line to a log.
+ */
+const unescapeName = (name: string): string => name.replaceAll("%22", '"');
+
+/**
  * Reads a `multipart/form-data` request, and uploads its files while they arrive, so that memory
  * does not grow with their size. It omits a file input that was left empty. Store each upload's
  * `file` in a record. Uploads that no record refers to expire, so a failure needs no clean-up.
@@ -178,7 +184,7 @@ class FormReader {
     this.#textBytes += Buffer.byteLength(name) + Buffer.byteLength(value);
     if (isCut || this.#textBytes > maxTextBytes)
       this.#stop.abort(createLimitError("1 MiB of text in its fields"));
-    else this.#fields.append(name, value);
+    else this.#fields.append(unescapeName(name), value);
   }
 
   async #upload(
@@ -196,6 +202,7 @@ class FormReader {
     }
     this.#fileCount++;
     if (this.#fileCount > this.#maxFiles) throw createLimitError(`${this.#maxFiles} files`);
-    return { field, file: await this.#files.upload(stream, { signal }), name, type };
+    const file = await this.#files.upload(stream, { signal });
+    return { field: unescapeName(field), file, name: unescapeName(name), type };
   }
 }

@@ -56,6 +56,16 @@ describe("readForm", () => {
     ]);
   });
 
+  it("restores the quotes in names", async () => {
+    const body = new FormData();
+    body.append('size["disk"]', "%22");
+    body.append('a"b', new File(["x"], '5" disk.jpg'));
+    const request = new Request("http://localhost/", { method: "POST", body });
+    const { fields, uploads } = await readForm(files, request);
+    expect([...fields]).toEqual([['size["disk"]', "%22"]]);
+    expect(uploads).toMatchObject([{ field: 'a"b', name: '5" disk.jpg' }]);
+  });
+
   it("reads an empty form", async () => {
     const request = new Request("http://localhost/", { method: "POST", body: new FormData() });
     expect(await readForm(files, request)).toEqual({ fields: new URLSearchParams(), uploads: [] });
@@ -124,6 +134,13 @@ const frameworks: Record<string, (route: Route) => RequestListener | Promise<Req
 };
 
 const node = await startNode();
+
+it("fails with the error of an upload that a node refuses midway", async () => {
+  const upload: Files["upload"] = (source, options) =>
+    node.files.upload(source, { ...options, maxBytes: 200_000 });
+  const request = toRequest(file("a", "x".repeat(2e6)) + file("b", "y") + end, 65_536);
+  await expect(readForm({ upload }, request)).rejects.toMatchObject({ code: "OCTOPII_TOO_LARGE" });
+});
 
 describe.for(Object.entries(frameworks))("a form in %s", ([, createListener]) => {
   async function serve(maxBytes: number, files: Pick<Files, "upload"> = node.files) {
