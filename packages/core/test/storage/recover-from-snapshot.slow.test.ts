@@ -64,7 +64,8 @@ class SingleNode {
 
   /** Writes the keys `from` to `to`. On a new node, key n is stored in log entry n. */
   async write(node: Node, from: number, to: number): Promise<void> {
-    await this.world.runUntil(() => node.isLeader);
+    // `proposeAsLeader` does not retry, and needs the applied record of the cluster's version.
+    await this.world.runUntil(() => node.isLeader && node.status().clusterVersion !== undefined);
     // A session would take an entry of its own.
     const kv = keyValueClient({
       propose: (command) => (node as EmbeddedNode).proposeAsLeader(command),
