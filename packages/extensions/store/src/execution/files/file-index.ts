@@ -97,7 +97,7 @@ export class FileIndex implements StateFiles, RefIndexer {
 
   /** Call it when an entry has been applied whose writes went through {@link listWrites}. */
   onOwnEntry(): void {
-    this.#rows.readIfIntact(() => this.#filter.loadMore(this.#rows));
+    if (!this.#filter.isLoaded) this.#rows.readIfIntact(() => this.#filter.loadMore(this.#rows));
   }
 
   /** Call it when any other entry has been applied, or a snapshot has replaced the rows. */

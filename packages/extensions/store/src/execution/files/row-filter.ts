@@ -21,6 +21,10 @@ export class RowFilter {
   /** Where loading continues. Null once it has ended. */
   #loadFrom: string | null = "";
 
+  get isLoaded(): boolean {
+    return this.#loadFrom === null;
+  }
+
   /** Whether it has neither loaded nor been given an entry so far. */
   get isEmpty(): boolean {
     return this.#bits === undefined;
