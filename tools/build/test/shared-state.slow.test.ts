@@ -98,7 +98,6 @@ it("finds the hand-over that another copy has declared", () => {
 
 /** The module variables that each copy has for itself, and why that is harmless. */
 const separateState = {
-  "common: anObject": "Only the census of the same copy compares it.",
   "common: baselines": "Each copy refreshes them before it protects a handler.",
   "common: canReadStores": "Each copy finds the same answer.",
   "common: checked": "It lasts for one synchronous batch of the same copy.",
@@ -107,6 +106,7 @@ const separateState = {
   "common: empty": "It is constant.",
   "common: isInBatch": "It lasts for one synchronous batch of the same copy.",
   "common: listenersBySignal": "Each copy adds and removes its own event listener.",
+  "common: refInfix": "It is constant.",
   "common: running": "Only the promise hook of the same copy reads it.",
   "common: script": "It is constant.",
   "common: typesByStringTag": "It is constant.",

@@ -1,5 +1,5 @@
 import { allowPatches, CallCounter, FailureLog, sampleHandler } from "@octopii/common";
-import type { ExecutorHost } from "../../types/executor-hooks.ts";
+import type { ExecutorHost, FailureReporter } from "../../types/executor-hooks.ts";
 import { isRejection } from "../../types/state-machine.ts";
 import type { MetricSample } from "../../types/status.ts";
 
@@ -10,7 +10,7 @@ const slowHandlerMs = 100;
 /** Counts calls, and logs failed or slow ones at a limited rate, so no caller floods the log. */
 export class HandlerLog {
   readonly #host: ExecutorHost;
-  readonly failures: FailureLog;
+  readonly failures: FailureReporter;
   readonly #warnedAt = new Map<string, number>();
   readonly #counters = new Map<string, CallCounter>();
 

@@ -2,7 +2,6 @@ import { createHash, hash } from "node:crypto";
 import { ChunkReader, concatBytes, getErrorMessage } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
 import type { Chunks } from "../../files/disk/copy-store.ts";
-import { type FileStores, readSmallFiles } from "../../files/disk/read-small-files.ts";
 import { type FileContent, type FileRecord, maxLoggedBytes } from "../../protocol/file-entry.ts";
 import type { BackupFiles } from "../../types/backup.ts";
 
@@ -56,22 +55,27 @@ export async function* splitFile(
   }
 }
 
+/** Yields the contents of those of `files` that it can read in bulk. See `readSmallFiles`. */
+type ReadSmall = (
+  files: Iterable<FileRecord>,
+) => AsyncIterable<readonly { readonly id: string; readonly bytes: Uint8Array }[]>;
+
 /**
  * Yields what follows a backup's snapshot.
  * @param read - If it throws a {@link LostFileError}, the file's name is added to `lost`.
- * @param stores - `read` is not called for the small files that are intact in these.
+ * @param readSmall - `read` is not called for the files that this yields intact.
  */
 export async function* encodeFiles(
   files: readonly FileRecord[],
   read: (file: FileRecord) => AsyncIterable<Uint8Array>,
   lost: string[],
-  stores?: FileStores,
+  readSmall?: ReadSmall,
 ): AsyncGenerator<Uint8Array, void, void> {
   const mark = Uint8Array.of(blockMark);
   /** The blocks of consecutive small files, which share a message and a write. */
   const parts: Uint8Array[] = [];
   let partBytes = 0;
-  for await (const batch of readBatches(files, stores))
+  for await (const batch of readBatches(files, readSmall))
     for (const { file, bytes } of batch) {
       if (partBytes > 0 && (bytes === undefined || partBytes + bytes.length > blockBytes)) {
         yield concatBytes(parts.splice(0));
@@ -103,7 +107,7 @@ interface BatchedFile {
 /** Yields the files that have blocks, in their order. */
 async function* readBatches(
   files: readonly FileRecord[],
-  stores: FileStores | undefined,
+  readSmall: ReadSmall | undefined,
 ): AsyncGenerator<Iterable<BatchedFile>, void, void> {
   for (let at = 0; at < files.length;) {
     const batch = new Map<string, BatchedFile>();
@@ -114,7 +118,7 @@ async function* readBatches(
       if (file.size <= maxLoggedBytes) smallBytes += file.size;
     }
     const wanted = batch.values().map(({ file }) => file);
-    for await (const members of stores ? readSmallFiles(stores, wanted) : [])
+    for await (const members of readSmall?.(wanted) ?? [])
       for (const { id, bytes } of members) {
         const one = batch.get(id) as BatchedFile;
         // A view would keep the skipped bytes around it in memory too.

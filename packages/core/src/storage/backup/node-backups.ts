@@ -3,6 +3,7 @@ import type { RpcRouter } from "@octopii/rpc";
 import { type BackupMessages, writeBackup } from "../../client/write-backup.ts";
 import type { Lifecycle } from "../../context/lifecycle.ts";
 import type { NodeContext } from "../../context/node-context.ts";
+import { readSmallFiles } from "../../files/disk/read-small-files.ts";
 import { toCallerError, toRpcError } from "../../protocol/error-mapping.ts";
 import type { FileRecord } from "../../protocol/file-entry.ts";
 import { splitBytes } from "../../protocol/file-methods.ts";
@@ -180,7 +181,8 @@ export class NodeBackups {
     }
     const lost: string[] = [];
     let { bytes } = info;
-    for await (const chunk of encodeFiles(files, read, lost, running.files)) {
+    const readSmall = readSmallFiles.bind(null, running.files);
+    for await (const chunk of encodeFiles(files, read, lost, readSmall)) {
       this.#life.expectReady();
       bytes += chunk.length;
       yield chunk;
