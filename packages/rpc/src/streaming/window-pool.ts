@@ -2,6 +2,13 @@ import { maxReceiveWindowBytes, ReceiveWindow } from "@octopii/common";
 import type { Connection, Stream } from "@octopii/interfaces";
 import type { Endpoint } from "../connection/endpoint.ts";
 
+/** The methods of `ReceiveWindow`, whose private package no type declaration may import. */
+interface TransportWindow {
+  getHorizonStart(now: number): number;
+  onChunk(bytes: number): void;
+  expect(bytes: number): void;
+}
+
 /**
  * Sizes the receive windows of the calls on one RPC stream, by the rule of {@link ReceiveWindow}.
  *
@@ -11,7 +18,7 @@ import type { Endpoint } from "../connection/endpoint.ts";
  */
 export class WindowPool {
   /** The window of the transport's stream, which all calls share. */
-  readonly transport: ReceiveWindow;
+  readonly transport: TransportWindow;
   readonly #endpoint: Endpoint;
   readonly #maxBytes: number;
   #grantedBytes = 0;

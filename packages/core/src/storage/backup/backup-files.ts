@@ -1,7 +1,6 @@
 import { createHash, hash } from "node:crypto";
 import { ChunkReader, concatBytes, getErrorMessage } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
-import type { Chunks } from "../../files/disk/copy-store.ts";
 import { type FileContent, type FileRecord, maxLoggedBytes } from "../../protocol/file-entry.ts";
 import type { BackupFiles } from "../../types/backup.ts";
 
@@ -54,6 +53,8 @@ export async function* splitFile(
     await reader.end();
   }
 }
+
+type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /** Yields the contents of those of `files` that it can read in bulk. See `readSmallFiles`. */
 type ReadSmall = (
