@@ -150,8 +150,8 @@ it.each([
     [
       "upgrade: rolled back",
       "upgrade: rollback refused",
-      "upgrade: command of version 2",
       "upgrade: command of version 3",
+      "upgrade: command of version 4",
     ],
   ],
   [
@@ -187,7 +187,9 @@ it.each([
   const short = { operations: profile === "store-tables" ? 120 : 60, meanMsBetweenFaults: 200 };
   // A single node must have time to grow to three voters before the operator can wipe it.
   const growing = { nodes: 1, operations: 300, meanMsBetweenFaults: 2_000 };
-  const plan = profile.endsWith("operator") ? growing : short;
+  // A remote client seldom reaches a node that lags its session, and half of the plans have none.
+  const remote = profile === "store-leaders" && { clients: 6, remoteClients: 5 };
+  const plan = profile.endsWith("operator") ? growing : { ...short, ...remote };
   // Any change to the protocol changes what a given seed reaches.
   let faultCount = 0;
   let missing = marks;
