@@ -33,7 +33,7 @@ export class SnapshotTaker {
     this.#attempt = attempt;
     try {
       const index = await orAborted(attempt.index, signal);
-      // The upload of this one will not change `after`, so it would be reused for ever.
+      // The upload of this one will not change `after`, so it would be reused forever.
       if (index <= after) this.forget();
       return { index, isReused };
     } catch (error) {
