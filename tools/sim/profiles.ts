@@ -518,7 +518,9 @@ const definitions: Readonly<Record<string, ServiceProfile>> = {
     summary: "an upgrade of Octopii that raises the cluster's version",
     service: "keyValue",
     isUpgraded: true,
-    faults: without(...dataLossFaults),
+    // The first node can raise the directory's version while a second one of the older release
+    // starts on it. That one then rightly refuses the version, but its check expects the lock.
+    faults: without(...dataLossFaults, "duplicateNode"),
   },
   "no-faults": {
     ...everything,
