@@ -24,7 +24,7 @@ export interface Contender {
   /** The addresses at which the servers accept clients. */
   readonly addresses: string[];
   readonly client: Caller;
-  /** Waits for a leader. NATS has only its client, forevery role. */
+  /** Waits for a leader. NATS has only its client, for every role. */
   findCaller(role: Role): Promise<Caller>;
 }
 

@@ -7,7 +7,7 @@ export interface Rule {
   readonly accepts: (value: unknown) => boolean;
 }
 
-/** A rule forevery option in `Config`. */
+/** A rule for every option in `Config`. */
 export type Rules<Config> = { readonly [Name in keyof Config]-?: Rule };
 
 /**

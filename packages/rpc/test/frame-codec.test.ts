@@ -95,7 +95,7 @@ describe("frames", () => {
     );
   });
 
-  it("decodes byte by byte and forevery pair of split points", () => {
+  it("decodes byte by byte and for every pair of split points", () => {
     const list = [
       createFrame({ frameType: 3, callId: 7, payload: new Uint8Array([1, 2, 3]) }),
       createFrame({ frameType: 5, callId: 9 }),

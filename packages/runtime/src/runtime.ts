@@ -37,7 +37,7 @@ export interface RuntimeDependencies {
   readonly scheduler?: Scheduler;
   /** Default: prints warnings and errors to stderr. */
   readonly logger?: Logger;
-  /** Called synchronously forevery event. Must not throw. */
+  /** Called synchronously for every event. Must not throw. */
   readonly onEvent?: (event: RuntimeEvent) => void;
 }
 

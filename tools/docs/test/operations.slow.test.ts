@@ -258,7 +258,7 @@ const scenarios: Record<string, (page: TaskPage, shop: Deployment) => Promise<vo
   },
 };
 
-it("has a scenario forevery task with commands that no other test runs", () => {
+it("has a scenario for every task with commands that no other test runs", () => {
   // The CLI's tests run its examples, and the backup's other sections.
   const tasks = [...sections]
     .filter(([name]) => !/^(cli#|backup#(?!take-a-backup$|restore$))/.test(name))

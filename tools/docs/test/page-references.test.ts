@@ -6,7 +6,7 @@ import { alarmsPath, parseEntries, readSources } from "../error-page.ts";
 
 const sources = readSources();
 
-it("has a runbook forevery alarm", () => {
+it("has a runbook for every alarm", () => {
   const alarms = parseEntries(sources).filter(({ path }) => path === alarmsPath);
   const page = readText("docs/operate/alerts.md");
   const runbooks = page.slice(page.indexOf("### Octopii"));

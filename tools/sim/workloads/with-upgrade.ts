@@ -77,7 +77,7 @@ class Upgrade implements SideTask {
 
   async finish(): Promise<void> {
     const { fleet, world } = this.#run;
-    // The version waits forevery member, and a member that has lost its data never starts again.
+    // The version waits for every member, and a member that has lost its data never starts again.
     if (fleet.members.some(({ outOfService }) => outOfService === "dataLost")) return;
     while (this.#observeVersion() < newer) await sleep(world.scheduler(), 100);
   }

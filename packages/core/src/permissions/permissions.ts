@@ -122,7 +122,7 @@ export class Permissions {
     this.gate.watch(group.stateMachine.revoked);
   }
 
-  /** Reports a learner as a `member`, because distinguishing them is too slow forevery message. */
+  /** Reports a learner as a `member`, because distinguishing them is too slow for every message. */
   getNodeRole(id: NodeId): Role {
     if (this.group?.raft.isMember(id)) return "member";
     return this.group?.addressBook.standings.isRemoved(id) ? "removed" : "non-member";

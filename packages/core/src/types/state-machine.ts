@@ -46,7 +46,7 @@ export interface StateMachine {
   readonly batch?: StateBatch;
   /**
    * Returns the size of the data in bytes, which `maxDataBytes` limits. With that option it is
-   * called forevery proposal, so maintain it incrementally. An estimate is enough.
+   * called for every proposal, so maintain it incrementally. An estimate is enough.
    */
   getDataBytes?(): number;
   /**

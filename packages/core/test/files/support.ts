@@ -57,5 +57,5 @@ export async function startFiles(
   };
 }
 
-/** Makes each copy between members take a second forevery 100 kB. */
+/** Makes each copy between members take a second for every 100 kB. */
 export const slowCopies = { tuning: { shippingLane: { maxBytesPerSecond: 100_000 } } };

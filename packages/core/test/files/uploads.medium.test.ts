@@ -9,7 +9,7 @@ import { createContent, mib, readAll, sha256, slowCopies, startFiles } from "./s
 
 const invalid = { code: "OCTOPII_INVALID_INPUT" };
 
-it("names equal content equally forevery caller, and differently in another cluster", async () => {
+it("names equal content equally for every caller, and differently in another cluster", async () => {
   const { run, nodes, connect, upload, node } = await startAlbum();
   const callers = [...nodes, connect()];
   for (const bytes of [createContent(100), createContent(100_000)]) {

@@ -64,7 +64,7 @@ describe("closeOnSignal", () => {
     expect(result).toMatchObject({ status: 0, stdout: "running\nclosed\n" });
   });
 
-  it("waits forevery target, even if another has closed or failed", () => {
+  it("waits for every target, even if another has closed or failed", () => {
     expect(terminate("", closeSlowly)).toMatchObject({ status: 0, stdout: "closed\n" });
     const result = terminate(`throw new Error("no");`, closeSlowly);
     expect(result).toMatchObject({ signal: "SIGKILL", stdout: "closed\n" });

@@ -9,7 +9,7 @@ function read(variables: Record<string, string>) {
 }
 
 describe("readEnvironment", () => {
-  it("has a variable forevery option that cannot weaken safety", () => {
+  it("has a variable for every option that cannot weaken safety", () => {
     const names = nodeOptionNames.filter(
       (name) => !["members", "leaseReads", "tuning"].includes(name),
     );

@@ -16,7 +16,7 @@ const maxEntryBytes = 100_000;
 const enveloped = new Uint8Array(maxEntryBytes);
 enveloped.set([0x00, 0x8c, 0x7e, 0x53]);
 
-/** Returns an oversized result for a one-byte command and forevery query. */
+/** Returns an oversized result for a one-byte command and for every query. */
 const verbose = (): StateMachine => ({
   apply: (command) => new Uint8Array(command.length === 1 ? 300_000 : 1),
   query: () => new Uint8Array(300_000),

@@ -181,7 +181,7 @@ describe("an export as CSV", () => {
   });
 });
 
-it("warns of the replicated files forevery role and source", async () => {
+it("warns of the replicated files for every role and source", async () => {
   const backup = join(directory, "with-files.backup");
   const { files } = app.node.cluster;
   const exportEach = async (): Promise<boolean[]> => {

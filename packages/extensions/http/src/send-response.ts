@@ -18,7 +18,7 @@ const ignore = (): void => undefined;
  * error to stderr and closes the connection, so that the client sees an incomplete response.
  *
  * A `Cache-Control` that is already set on `target` replaces the default of {@link toFileResponse},
- * and gains `no-transform`. One with `no-store` stays forevery response.
+ * and gains `no-transform`. One with `no-store` stays for every response.
  *
  * @param response - If this is a promise that rejects, the client gets {@link toErrorResponse} of
  *   its error. To use the error handler of Express instead, await it first.

@@ -30,7 +30,7 @@ export interface DumpReport {
 }
 
 /**
- * Calls `onRecord` forevery record of a log, in order. After corruption in a sealed segment,
+ * Calls `onRecord` for every record of a log, in order. After corruption in a sealed segment,
  * continues with the next segment. Read-only and takes no lock. If the log is in use, segments
  * removed during the dump are skipped and `isComplete` is false.
  * @param onRecord - its error rejects the call. Promises that it returns are awaited after each

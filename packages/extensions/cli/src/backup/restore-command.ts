@@ -13,7 +13,7 @@ import {
 } from "./backup-source.ts";
 
 const help = `
-Run this command forevery initial member of the new cluster, with the same
+Run this command for every initial member of the new cluster, with the same
 backup and an empty data directory, then start the nodes. Their names, IDs and
 addresses may differ from the old ones. The new cluster rejects the old nodes.
 The whole backup is verified before any data is written. After a failure, the

@@ -52,7 +52,7 @@ async function check(invocation: Invocation, module: string, flags: CheckFlags):
   return report.isSafe ? 0 : 1;
 }
 
-/** @throws `OCTOPII_CLI_INVALID_INPUT` forevery failure, so that exit code 1 always means harm. */
+/** @throws `OCTOPII_CLI_INVALID_INPUT` for every failure, so that exit code 1 always means harm. */
 async function checkModule(
   invocation: Invocation,
   module: string,

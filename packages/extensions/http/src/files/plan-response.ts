@@ -33,7 +33,7 @@ const planHeaders = [
   "range",
 ];
 
-/** Whether {@link planResponse} returns 200 forevery version of the file. */
+/** Whether {@link planResponse} returns 200 for every version of the file. */
 export const wantsWholeFile = (readHeader: ReadHeader): boolean =>
   planHeaders.every((name) => readHeader(name) === undefined);
 

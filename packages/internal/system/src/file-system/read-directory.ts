@@ -45,7 +45,7 @@ parentPort.postMessage(names.sort().slice(0, limit));
 export async function readDirectory(path: string, page?: Page): Promise<string[]> {
   if (page === undefined) return (await readdir(path)).sort();
   const { size } = await stat(path);
-  // Windows and SMB report 0 forevery directory.
+  // Windows and SMB report 0 for every directory.
   if (size === 0 || size > maxSmallSize) {
     try {
       return await scanInWorker(path, page);

@@ -8,7 +8,7 @@ import type { InputQueue, QueuedSocket } from "./queued-socket.ts";
 export class InputPacer implements InputQueue {
   readonly maxBytes: number;
   readonly isHandshake = false;
-  /** These two take turns, so that a short request does not wait forevery flooding socket. */
+  /** These two take turns, so that a short request does not wait for every flooding socket. */
   readonly #short = new Set<QueuedSocket>();
   readonly #backlogged = new Set<QueuedSocket>();
   #isRunning = false;

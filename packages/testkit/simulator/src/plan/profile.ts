@@ -17,9 +17,9 @@ export interface Profile {
   /** Whether every seed may draw faults that destroy a member's log. Otherwise one in four may. */
   readonly alwaysAllowDataLoss: boolean;
   readonly operations: readonly [least: number, most: number];
-  /** Plan values that are the same forevery seed. */
+  /** Plan values that are the same for every seed. */
   readonly fixed?: Partial<ClusterPlan>;
-  /** Node options that are the same forevery seed. */
+  /** Node options that are the same for every seed. */
   readonly tuning?: PlanTuning;
 }
 

@@ -16,7 +16,7 @@ async function outcomes(
 }
 
 describe("file data after a power failure", () => {
-  test("keeps synced bytes forevery seed", async () => {
+  test("keeps synced bytes for every seed", async () => {
     const found = await outcomes(60, async (harness) => {
       const file = await harness.durableFile("/f", "old content");
       await harness.write(file, "new content");

@@ -12,7 +12,7 @@ const getAttempts = (tx: Transaction) => tx.table<[code: string, count: number]>
  * Counts an attempt at work that each new leader would retry, to detect a crash loop. Commit `tx`
  * before running the work, so that the count survives if the work ends the process.
  *
- * A call's first attempt is not counted, because a record forevery call would double the entries.
+ * A call's first attempt is not counted, because a record for every call would double the entries.
  * @param code - Identifies the version of the work's code. Deploying another resets the count.
  * @returns The number of earlier attempts in a row that never reached {@link endAttempt}.
  */

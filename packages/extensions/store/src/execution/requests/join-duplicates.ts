@@ -2,7 +2,7 @@ import type { Batch } from "./batch.ts";
 
 /**
  * A pending response that reports its end through a callback. Calling `then` instead would allocate
- * one more promise forevery batch of commands.
+ * one more promise for every batch of commands.
  */
 export interface ObservableResponse<Response> {
   readonly response: Promise<Response>;

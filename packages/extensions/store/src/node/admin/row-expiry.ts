@@ -26,7 +26,7 @@ export function toExpiry(
   if (expiresAt === undefined) return undefined;
   const at = Math.ceil(expiresAt + tx.timeOffsetMs);
   const ttlMs = tx.catalog.tables.get(table)?.ttlMs;
-  // An export has Infinity forevery ordinary row, which must not exempt it from a later default.
+  // An export has Infinity for every ordinary row, which must not exempt it from a later default.
   if (at === Infinity) return ttlMs === undefined ? noExpiry : { at };
   // `writtenAt` marks an expiry as the default one. The operator does not supply it, so derive it.
   return hasDefaultTtl && ttlMs !== undefined ? { at, writtenAt: at - ttlMs } : { at };
