@@ -10,6 +10,13 @@ import { type BackupKeys, withEncryption } from "../src/io/encryption.ts";
 const [privateKey, otherKey] = [await generateIdentity(), await generateIdentity()];
 const publicKey = await identityToRecipient(privateKey);
 const secret = Buffer.from("a secret row");
+// An X25519 key that exists only for this test, and `secret` encrypted to it.
+const classicKey = "AGE-SECRET-KEY-1A8SS0F2UC7E6WJ48JQDJ4WJ3AV9WD7YNHYFQC78K40V698Y0RL3S4L9QSH";
+const oldObject =
+  "YWdlLWVuY3J5cHRpb24ub3JnL3YxCi0+IFgyNTUxOSBxcnE0Zm90NWVpdWNQM3JEVXkrNDlycGhZSkhLUGVqT1hrcXB3" +
+  "S09PcXpVClhtWFdqK2lQbHBhczZsOGcwMUZtYTlMdUdtWmJBOW5aa1ppMFVRdU1jTGMKLS0tIGVrcjFobytnUFM0cGJU" +
+  "dEtPcHQ0Y29oVHZLN0d2K2p2TkJlZE1EcGl6VlEKYgRZiMYu5feIW+RJtFurTeZG7I4ohw6Ak7Go1wRcqE6tzH5vEREh" +
+  "BTujqzo=";
 
 function setUp() {
   const stored = new MemoryDestination();
@@ -39,6 +46,22 @@ describe("the encryption of a backup", () => {
     expect(large.equals(await read({ privateKey: keyFile }))).toBe(true);
     await writer.put("empty", new Uint8Array(0));
     expect(await stored.get("empty")).toHaveLength(0);
+  });
+
+  it("reads an object that age-encryption 0.3.1 wrote, and still writes to its key", async () => {
+    const { stored, open, read } = setUp();
+    await stored.put("a", Buffer.from(oldObject, "base64"));
+    expect(await read({ privateKey: classicKey })).toEqual(secret);
+    await (await open({ publicKey: await identityToRecipient(classicKey) })).put("a", secret);
+    expect(await read({ privateKey: `${privateKey}\n${classicKey}` })).toEqual(secret);
+  });
+
+  it("rejects a mix of post-quantum and classic public keys before any upload", async () => {
+    const mixed = `${publicKey}\n${await identityToRecipient(classicKey)}`;
+    await expect(setUp().open({ publicKey: mixed })).rejects.toMatchObject({
+      code: "OCTOPII_CORE_CONFIGURATION_INVALID",
+      message: expect.stringContaining("can't mix post-quantum and classic"),
+    });
   });
 
   it("reports a missing key, a wrong key and a damaged object", async () => {

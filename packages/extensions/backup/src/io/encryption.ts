@@ -78,12 +78,17 @@ async function createEncrypt(publicKey: string): Promise<Transform> {
   const encrypter = new (await loadAge()).Encrypter();
   const expected = 'publicKey must be an age recipient ("age1…"), as "age-keygen -y" prints it';
   addKeys(publicKey, expected, (key) => encrypter.addRecipient(key));
+  // The library checks the keys as a set only when it encrypts. For example, it refuses to mix
+  // post-quantum and classic keys. Encrypt once now, so that the start fails and not each upload.
+  await encrypter.encrypt("").catch((error: unknown) => {
+    throw configurationError([`the backup's publicKey cannot be used: ${getErrorMessage(error)}`]);
+  });
   return async (bytes, signal) => readAll(await encrypter.encrypt(streamSlices(bytes, signal)));
 }
 
 async function createDecrypt(privateKey: string): Promise<Transform> {
   const decrypter = new (await loadAge()).Decrypter();
-  const expected = 'privateKey must be an age identity ("AGE-SECRET-KEY-1…"), not a path';
+  const expected = 'privateKey must be an age identity ("AGE-SECRET-KEY-…"), not a path';
   addKeys(privateKey, expected, (key) => decrypter.addIdentity(key));
   return async (bytes, signal) => {
     try {
