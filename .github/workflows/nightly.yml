@@ -13,8 +13,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-node@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: "26"
       # The run number gives each night new seeds, even on the same commit. A rerun keeps its number.
@@ -76,14 +76,14 @@ jobs:
           - mutation-3
           - mutation-4
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           # `upgrade` builds the last release, so it needs the history and the tags.
           fetch-depth: ${{ matrix.part == 'upgrade' && '0' || '1' }}
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: "26"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: .ci/install-tools --long && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
       - run: npx -y pnpm@12 test:long build ${{ matrix.part }}
 
@@ -103,11 +103,11 @@ jobs:
           - million-rows
           - resends
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-node@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: "26"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: .ci/install-tools --long && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
       # The base image is built from Debian's packages, whose signing keys Ubuntu lacks.
       - run: sudo apt-get install -y debian-archive-keyring
