@@ -48,6 +48,7 @@ export const base: Options = {
   noExternal: [
     "@octopii/common",
     "@octopii/dashboard",
+    "@octopii/machine-common",
     "@octopii/system",
     "@octopii/transport-common",
     "@octopii/typed-state",

@@ -1,4 +1,4 @@
-import { runContained } from "@octopii/common";
+import { runContained } from "@octopii/machine-common";
 import { Encoder } from "cbor-x/encode";
 import { expect, it } from "vitest";
 import { cborCodec } from "../src/index.ts";

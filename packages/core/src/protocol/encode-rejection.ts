@@ -1,4 +1,5 @@
-import { containsTemporal, encodeWithin } from "@octopii/common";
+import { encodeWithin } from "@octopii/common";
+import { containsTemporal } from "@octopii/machine-common";
 import type { Codec } from "@octopii/rpc";
 import { defaultRejectionCode, isRejection, Rejection } from "../types/state-machine.ts";
 import { createStoredCodec } from "./stored-codec.ts";

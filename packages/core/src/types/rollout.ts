@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 
-/** Repeats the type of `@octopii/common`, which published declarations cannot import. */
+/** Repeats the type of `@octopii/machine-common`, which published declarations cannot import. */
 interface Release {
   readonly version: number;
   readonly number: number;

@@ -1,4 +1,4 @@
-import { runContained } from "@octopii/common";
+import { runContained } from "@octopii/machine-common";
 import { vi } from "vitest";
 import { defineStateMachine } from "../../src/index.ts";
 

@@ -1,5 +1,5 @@
 import { EventEmitter, once } from "node:events";
-import { type LiveQuerySource, liveQueryHandleKey } from "@octopii/common";
+import { type LiveQuerySource, liveQueryHandleKey } from "@octopii/machine-common";
 import { initTRPC } from "@trpc/server";
 import { onTestFinished, vi } from "vitest";
 import { z } from "zod";

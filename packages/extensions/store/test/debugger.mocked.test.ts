@@ -3,7 +3,7 @@ import { defineStore } from "../src/index.ts";
 import { extendJobTimeouts } from "../src/node/io/development.ts";
 import { completeOptions } from "../src/node/io/environment.ts";
 
-vi.mock("../../../internal/common/src/io/is-debugging.ts", async (original) => ({
+vi.mock("../../../internal/machine-common/src/io/is-debugging.ts", async (original) => ({
   ...(await original<object>()),
   isDebugging: () => true,
 }));

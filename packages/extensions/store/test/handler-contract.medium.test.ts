@@ -1,8 +1,8 @@
 /** The protections that the handlers of a store and of a typed state machine have in common. */
 
 import { AsyncLocalStorage } from "node:async_hooks";
-import { runContained } from "@octopii/common";
 import { createClient, defineStateMachine, Rejection } from "@octopii/core";
+import { runContained } from "@octopii/machine-common";
 import {
   asClient,
   getSystem,

@@ -1,4 +1,4 @@
-import { isKept } from "@octopii/common";
+import { isKept } from "@octopii/machine-common";
 import { expect, it } from "vitest";
 import { copyPlain } from "../src/data/encoding/copy-plain.ts";
 

@@ -1,4 +1,4 @@
-import { isNewer, type Release } from "@octopii/common";
+import { isNewer, type Release } from "@octopii/machine-common";
 
 /** Refusals must span this time, because a deploy may start a client just before a node. */
 const stuckAfterMs = 15_000;

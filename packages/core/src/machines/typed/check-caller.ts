@@ -1,4 +1,4 @@
-import type { Release } from "@octopii/common";
+import type { Release } from "@octopii/machine-common";
 import { CoreError } from "../../types/errors.ts";
 import type { CallRelease } from "./call-codec.ts";
 

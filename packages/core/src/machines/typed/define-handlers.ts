@@ -1,14 +1,11 @@
+import { checkArgument, createArgumentError, type Rule, rule } from "@octopii/common";
+import type { Access, StandardSchema } from "@octopii/interfaces";
 import {
   allowPatches,
-  checkArgument,
-  createArgumentError,
   findHandlerProblem,
   findInheritedDefault,
-  type Rule,
-  rule,
   validateInput,
-} from "@octopii/common";
-import type { Access, StandardSchema } from "@octopii/interfaces";
+} from "@octopii/machine-common";
 import { CoreError, isCoreError } from "../../types/errors.ts";
 import type { CheckAccess } from "../../types/executor-hooks.ts";
 import type { Handler } from "./run-handler.ts";

@@ -1,4 +1,5 @@
-import { NativeDate, TemporalText } from "@octopii/common";
+import { TemporalText } from "@octopii/common";
+import { NativeDate } from "@octopii/machine-common";
 import type { Codec } from "@octopii/rpc";
 
 /** The first bytes of CBOR's items (RFC 8949 §3). */

@@ -1,4 +1,4 @@
-import { allowPatches, CallCounter, FailureLog, sampleHandler } from "@octopii/common";
+import { allowPatches, CallCounter, FailureLog, sampleHandler } from "@octopii/machine-common";
 import type { ExecutorHost, FailureReporter } from "../../types/executor-hooks.ts";
 import { isRejection } from "../../types/state-machine.ts";
 import type { MetricSample } from "../../types/status.ts";

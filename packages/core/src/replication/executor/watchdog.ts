@@ -1,4 +1,5 @@
-import { runDetached, runWatched } from "@octopii/common";
+import { runDetached } from "@octopii/common";
+import { runWatched } from "@octopii/machine-common";
 import { CoreError } from "../../types/errors.ts";
 import type { ExecutorHooks, RunContained } from "../../types/executor-hooks.ts";
 

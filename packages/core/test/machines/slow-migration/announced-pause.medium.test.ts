@@ -1,4 +1,4 @@
-import { runContained } from "@octopii/common";
+import { runContained } from "@octopii/machine-common";
 import { type ClusterSettings, startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
 import { SessionTable } from "../../../src/replication/session-table.ts";

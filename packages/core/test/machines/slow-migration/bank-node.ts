@@ -1,7 +1,7 @@
 // A node of the bank in its own process. It prints a line as each migration starts and ends.
 import { writeSync } from "node:fs";
-import { runContained } from "@octopii/common";
 import { closeOnSignal, createNode } from "@octopii/core";
+import { runContained } from "@octopii/machine-common";
 import { defineBank } from "./bank.ts";
 
 const { version, blockMs = 0, fault, ...options } = JSON.parse(process.argv[2] as string);

@@ -1,12 +1,5 @@
-import {
-  checkArgument,
-  isObject,
-  objectOrEmpty,
-  type Rule,
-  rule,
-  text,
-  validateInput,
-} from "@octopii/common";
+import { checkArgument, isObject, objectOrEmpty, type Rule, rule, text } from "@octopii/common";
+import { validateInput } from "@octopii/machine-common";
 import { type StandardSchema, StoreError } from "@octopii/store";
 
 /** Leaves room for a prefix and a suffix within the 64 characters of a handler's name. */

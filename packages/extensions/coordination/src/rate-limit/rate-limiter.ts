@@ -1,11 +1,5 @@
-import {
-  checkArgument,
-  checkOptions,
-  integer,
-  keepWrite,
-  optional,
-  type WriteKeeper,
-} from "@octopii/common";
+import { checkArgument, checkOptions, integer, optional } from "@octopii/common";
+import { keepWrite, type WriteKeeper } from "@octopii/machine-common";
 import {
   type CommandContext,
   type CommandOptions,

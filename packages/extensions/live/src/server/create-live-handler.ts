@@ -5,15 +5,17 @@ import {
   checkOptions,
   getErrorMessage,
   integer,
-  type LiveQueryHandle,
-  type LiveQuerySource,
-  liveQueryHandleKey,
   maxTimerMs,
   objectOrEmpty,
   orAborted,
   rule,
   withMethods,
 } from "@octopii/common";
+import {
+  type LiveQueryHandle,
+  type LiveQuerySource,
+  liveQueryHandleKey,
+} from "@octopii/machine-common";
 import {
   type AnyTRPCRouter,
   callTRPCProcedure,

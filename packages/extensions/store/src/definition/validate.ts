@@ -1,11 +1,5 @@
-import {
-  describeIssues,
-  type Issue,
-  isThenable,
-  protectBuiltIns,
-  toIssue,
-  validateInput,
-} from "@octopii/common";
+import { describeIssues, type Issue, isThenable, toIssue } from "@octopii/common";
+import { protectBuiltIns, validateInput } from "@octopii/machine-common";
 import type { StandardSchema } from "@octopii/rpc";
 import { containsInheritedName } from "./contains-inherited-name.ts";
 import { createAsyncError } from "./define-store.ts";

@@ -5,13 +5,13 @@ import {
   boolean,
   checkArgument,
   getErrorCode,
-  isDebugging,
   objectOrEmpty,
   optional,
 } from "@octopii/common";
 import { isCoreError } from "@octopii/core";
 import type { EmbeddedNode } from "@octopii/core/internal";
 import type { TlsCredentials } from "@octopii/interfaces";
+import { isDebugging } from "@octopii/machine-common";
 import { createDefaultLogger } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.ts";
 import { checkNodeArguments } from "./check-arguments.ts";

@@ -1,6 +1,6 @@
-import { sampleHandler } from "@octopii/common";
 import type { Instrumentation, MetricSample } from "@octopii/core";
 import type { Histogram, Metrics } from "@octopii/interfaces";
+import { sampleHandler } from "@octopii/machine-common";
 import type { JobTypeStatus } from "../definition/jobs.ts";
 import type { BatchResponse } from "../execution/requests/batch.ts";
 import { readStatus } from "../features/jobs/job-table.ts";

@@ -1,4 +1,5 @@
-import { type FailureLog, getErrorMessage } from "@octopii/common";
+import { getErrorMessage } from "@octopii/common";
+import type { FailureLog } from "@octopii/machine-common";
 import { decodeKey, getTableName } from "../data/encoding/keys.ts";
 import type { StoreDescription } from "../definition/admin.ts";
 import { isStoreError, StoreError } from "../definition/errors.ts";

@@ -1,4 +1,5 @@
-import { hasFields, type Path } from "@octopii/common";
+import type { Path } from "@octopii/common";
+import { hasFields } from "@octopii/machine-common";
 import { readExpiry } from "../data/encoding/expiry.ts";
 import { getPrefixRange, getTableName } from "../data/encoding/keys.ts";
 import { decodeValue, encodeValue } from "../data/encoding/values.ts";

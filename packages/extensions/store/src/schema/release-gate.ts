@@ -1,4 +1,4 @@
-import { isNewer, type Release } from "@octopii/common";
+import { isNewer, type Release } from "@octopii/machine-common";
 import type { EngineReader } from "../data/engine/engine.ts";
 import { createRevisionError, createUnavailableError, StoreError } from "../definition/errors.ts";
 import { toRowSource } from "../execution/executor/overlay.ts";

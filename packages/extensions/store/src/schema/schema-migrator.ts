@@ -1,11 +1,4 @@
-import {
-  isNewer,
-  isSameRelease,
-  isSameValue,
-  type Release,
-  settlesWithin,
-  sleep,
-} from "@octopii/common";
+import { settlesWithin, sleep } from "@octopii/common";
 import { CoreError, type NodeEvent } from "@octopii/core";
 import type {
   Rollout,
@@ -15,6 +8,7 @@ import type {
   VoterCode,
 } from "@octopii/core/internal";
 import type { NodeId } from "@octopii/interfaces";
+import { isNewer, isSameRelease, isSameValue, type Release } from "@octopii/machine-common";
 import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
 import { sweepRows } from "../data/tables/write-row.ts";
 import { createUnavailableError, isExpiryBacklog, StoreError } from "../definition/errors.ts";

@@ -1,6 +1,6 @@
-import type { FailureLog } from "@octopii/common";
 import type { EmbeddedNode } from "@octopii/core/internal";
 import type { Clock, Logger, Random, Scheduler } from "@octopii/interfaces";
+import type { FailureLog } from "@octopii/machine-common";
 import type { RpcRouter } from "@octopii/rpc";
 import type { StoreMachine } from "../data/machine/store-machine.ts";
 import type { StoreDefinition } from "../definition/definition.ts";

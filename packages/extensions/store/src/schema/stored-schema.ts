@@ -1,5 +1,5 @@
-import type { Release } from "@octopii/common";
 import type { StoredVersion } from "@octopii/core/internal";
+import type { Release } from "@octopii/machine-common";
 import { encodeKey } from "../data/encoding/keys.ts";
 import { readValue } from "../data/encoding/values.ts";
 import type { EngineReader } from "../data/engine/engine.ts";

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { runContained } from "@octopii/common";
+import { runContained } from "@octopii/machine-common";
 import { defineService, unary } from "@octopii/rpc";
 import { makeBlockable } from "@octopii/test-helpers/make-blockable";
 import { members } from "@octopii/test-helpers/simulated-cluster";

@@ -1,4 +1,5 @@
-import { getErrorCode, type LiveQueryHandle, liveQueryHandleKey } from "@octopii/common";
+import { getErrorCode } from "@octopii/common";
+import { type LiveQueryHandle, liveQueryHandleKey } from "@octopii/machine-common";
 import { asClient, getAddress, getSystem } from "@octopii/test-helpers/simulated-cluster";
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { describe, expect, it } from "vitest";

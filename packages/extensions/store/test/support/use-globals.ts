@@ -1,5 +1,5 @@
 // Makes a handler the first code of its process to use each global, and prints those that failed.
-import { guardHandler } from "@octopii/common";
+import { guardHandler } from "@octopii/machine-common";
 
 /** The word makes both machines check all built-in objects for changes. */
 type Input = [name: string, word: "constructor"];

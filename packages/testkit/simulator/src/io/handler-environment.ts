@@ -1,4 +1,4 @@
-import { listMonotonicClocks, listRandomSources, listWallClocks } from "@octopii/common";
+import { listMonotonicClocks, listRandomSources, listWallClocks } from "@octopii/machine-common";
 import type { SeededRandom } from "@octopii/testing";
 import { replaceExports } from "./other-environments.ts";
 

@@ -1,6 +1,6 @@
 import { syncBuiltinESMExports } from "node:module";
 import os from "node:os";
-import { listWallClocks, type Replacement, replaceProperties } from "@octopii/common";
+import { listWallClocks, type Replacement, replaceProperties } from "@octopii/machine-common";
 
 /** Changes the year, the month, the day, the weekday, the hour and the minute. */
 const clockShiftMs = ((400 * 24 + 13) * 60 + 31) * 60_000;

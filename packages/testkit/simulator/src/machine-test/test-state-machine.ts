@@ -1,8 +1,9 @@
 import { deepStrictEqual } from "node:assert";
 import { isDeepStrictEqual } from "node:util";
-import { aFunction, checkOptions, getErrorMessage, integer, revealTemporal } from "@octopii/common";
+import { aFunction, checkOptions, getErrorMessage, integer } from "@octopii/common";
 import { cloneState, isRejection, Rejection, type StateMachine } from "@octopii/core";
 import { listBatchProblems } from "@octopii/core/internal";
+import { revealTemporal } from "@octopii/machine-common";
 import { createRandom, type SeededRandom } from "@octopii/testing";
 import { differences, withDifference } from "../io/other-environments.ts";
 import {

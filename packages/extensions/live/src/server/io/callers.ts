@@ -1,5 +1,5 @@
 import { createHmac, randomUUID } from "node:crypto";
-import type { LiveBudget } from "@octopii/common";
+import type { LiveBudget } from "@octopii/machine-common";
 import type { EventStream } from "./event-stream.ts";
 
 /** The memory of one caller. */

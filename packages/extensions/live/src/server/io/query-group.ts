@@ -1,10 +1,6 @@
 import { createHash } from "node:crypto";
-import {
-  type LiveOutcome,
-  type LiveQueryHandle,
-  type LiveQuerySource,
-  onAbort,
-} from "@octopii/common";
+import { onAbort } from "@octopii/common";
+import type { LiveOutcome, LiveQueryHandle, LiveQuerySource } from "@octopii/machine-common";
 import { TRPCError } from "@trpc/server";
 import { encodeValue, type Failure, type Line } from "../../protocol.ts";
 import type { Call } from "../read-queries.ts";

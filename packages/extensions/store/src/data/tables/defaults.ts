@@ -1,12 +1,6 @@
 import { types } from "node:util";
-import {
-  forbidPromises,
-  getTemporalType,
-  hasFields,
-  type Issue,
-  isKept,
-  type Path,
-} from "@octopii/common";
+import { getTemporalType, type Issue, type Path } from "@octopii/common";
+import { forbidPromises, hasFields, isKept } from "@octopii/machine-common";
 import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.ts";
 import { runSchema } from "../../definition/validate.ts";

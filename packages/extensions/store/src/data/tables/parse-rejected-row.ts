@@ -1,4 +1,5 @@
-import { hasFields, objectOrEmpty } from "@octopii/common";
+import { objectOrEmpty } from "@octopii/common";
+import { hasFields } from "@octopii/machine-common";
 import type { StandardSchema } from "@octopii/rpc";
 import { getDefinition, unfold } from "./describe-structure.ts";
 

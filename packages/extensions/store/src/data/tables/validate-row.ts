@@ -1,4 +1,5 @@
-import { hasFields, isKept, isSameValue, type Path } from "@octopii/common";
+import type { Path } from "@octopii/common";
+import { hasFields, isKept, isSameValue } from "@octopii/machine-common";
 import { createIssuesError } from "../../definition/validate.ts";
 import { getRowExpiry } from "./expiries.ts";
 import {

@@ -1,4 +1,4 @@
-import { keepWrite, type WriteKeeper } from "@octopii/common";
+import { keepWrite, type WriteKeeper } from "@octopii/machine-common";
 import type { TableBinding } from "../../data/tables/row-range.ts";
 import type { ReadTransaction } from "./transaction.ts";
 

@@ -1,5 +1,6 @@
-import { type FailureLog, getErrorCode } from "@octopii/common";
+import { getErrorCode } from "@octopii/common";
 import { isCoreError } from "@octopii/core/client";
+import type { FailureLog } from "@octopii/machine-common";
 import { isStoreError, StoreError, type StoreErrorCode } from "../../definition/errors.ts";
 import { isRejection } from "../../definition/store.ts";
 

@@ -1,11 +1,6 @@
-import {
-  maxTimerMs,
-  type RunContained,
-  runDetached,
-  runWatched,
-  watchAsyncContext,
-} from "@octopii/common";
+import { maxTimerMs, runDetached } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
+import { type RunContained, runWatched, watchAsyncContext } from "@octopii/machine-common";
 import { limitReads } from "../../data/tables/row-range.ts";
 import type { ReadTransaction, Transaction } from "./transaction.ts";
 

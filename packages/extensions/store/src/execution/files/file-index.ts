@@ -1,5 +1,9 @@
-import { defaultGraceMs, expectUploads, MissingUploadError } from "@octopii/common/file-refs";
 import type { FileRefsOwner, StateFiles } from "@octopii/core/internal";
+import {
+  defaultGraceMs,
+  expectUploads,
+  MissingUploadError,
+} from "@octopii/machine-common/file-refs";
 import { encodeKey } from "../../data/encoding/keys.ts";
 import type { Write } from "../../data/encoding/rows.ts";
 import { type EngineReader, peekRow } from "../../data/engine/engine.ts";

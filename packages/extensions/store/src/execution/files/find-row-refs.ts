@@ -1,4 +1,4 @@
-import { findFileRefs } from "@octopii/common/file-refs";
+import { findFileRefs } from "@octopii/machine-common/file-refs";
 import { getTableName } from "../../data/encoding/keys.ts";
 import { decodeValue } from "../../data/encoding/values.ts";
 import type { RowAccess } from "../../data/tables/row-access.ts";

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { fileRefPrefix } from "@octopii/common/file-refs";
+import { fileRefPrefix } from "@octopii/machine-common/file-refs";
 import { encodeKey, getPrefixRange } from "../../data/encoding/keys.ts";
 import { countRows, type EngineReader } from "../../data/engine/engine.ts";
 

@@ -1,15 +1,7 @@
-import {
-  getErrorMessage,
-  type LiveBudget,
-  type LiveOutcome,
-  type LiveQuerySource,
-  linkSignals,
-  onAbort,
-  orAborted,
-  sleep,
-} from "@octopii/common";
+import { getErrorMessage, linkSignals, onAbort, orAborted, sleep } from "@octopii/common";
 import { isRetryable } from "@octopii/core/client";
 import type { Clock, Scheduler } from "@octopii/interfaces";
+import type { LiveBudget, LiveOutcome, LiveQuerySource } from "@octopii/machine-common";
 import { decodeValue } from "../../data/encoding/values.ts";
 import { createUnavailableError, StoreError, toStoreError } from "../../definition/errors.ts";
 import { isRejection } from "../../definition/store.ts";

@@ -1,4 +1,5 @@
-import { getErrorCode, type LiveBudget, onAbort } from "@octopii/common";
+import { getErrorCode, onAbort } from "@octopii/common";
+import type { LiveBudget } from "@octopii/machine-common";
 import { createInputError, isStoreError } from "../../definition/errors.ts";
 import { isRejection } from "../../definition/store.ts";
 import { copyError, encodeError } from "../../execution/requests/wire-error.ts";

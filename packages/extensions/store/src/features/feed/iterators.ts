@@ -2,17 +2,15 @@ import {
   anything,
   aSignal,
   boolean,
-  changeLogKey,
   checkArgument,
   checkOptions,
   integer,
-  type LiveQueryHandle,
   linkSignals,
-  liveQueryHandleKey,
   type Rules,
   rule,
   text,
 } from "@octopii/common";
+import { changeLogKey, type LiveQueryHandle, liveQueryHandleKey } from "@octopii/machine-common";
 import { decodeKey, getPrefixRange, validateBounds } from "../../data/encoding/keys.ts";
 import { decodeValue, encodeInput } from "../../data/encoding/values.ts";
 import { createTooLargeError } from "../../definition/errors.ts";

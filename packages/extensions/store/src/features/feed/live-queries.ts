@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import { describeCause, type LiveBudget, watchAsyncContext } from "@octopii/common";
+import { describeCause } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
+import { type LiveBudget, watchAsyncContext } from "@octopii/machine-common";
 import { asBuffer } from "../../data/encoding/rows.ts";
 import { type Catalog, catalogKey } from "../../data/machine/catalog.ts";
 import { type StoreEntry, writesAny } from "../../data/machine/entry.ts";

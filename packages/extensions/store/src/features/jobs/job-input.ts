@@ -1,4 +1,5 @@
-import { containsTemporal, formatValue, hasFields, isSameValue } from "@octopii/common";
+import { formatValue } from "@octopii/common";
+import { containsTemporal, hasFields, isSameValue } from "@octopii/machine-common";
 import { decodeValue, encodeValue, isStorable } from "../../data/encoding/values.ts";
 import { hashSchema } from "../../data/tables/hash-schema.ts";
 import type { ModuleDefinition } from "../../definition/definition.ts";

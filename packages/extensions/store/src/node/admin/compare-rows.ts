@@ -1,4 +1,4 @@
-import { isSameValue } from "@octopii/common";
+import { isSameValue } from "@octopii/machine-common";
 import { encodeKey } from "../../data/encoding/keys.ts";
 import { memoryEngine } from "../../data/engine/memory-engine.ts";
 import { RowTable } from "../../data/tables/row-table.ts";

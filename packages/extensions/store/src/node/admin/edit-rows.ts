@@ -4,10 +4,10 @@ import {
   aString,
   boolean,
   findOptionsError,
-  isSameValue,
   rule,
   shorten,
 } from "@octopii/common";
+import { isSameValue } from "@octopii/machine-common";
 import { formatKey } from "../../data/encoding/keys.ts";
 import { restartBackfill } from "../../data/tables/defaults.ts";
 import type { RowEdit } from "../../definition/admin.ts";

@@ -6,13 +6,11 @@ import {
   boolean,
   describeCause,
   findOptionsError,
-  hasFields,
   integer,
-  isSameValue,
   oneOf,
   shorten,
-  toUnknownIssue,
 } from "@octopii/common";
+import { hasFields, isSameValue, toUnknownIssue } from "@octopii/machine-common";
 import type { StandardSchema } from "@octopii/rpc";
 import { copyPlain, notPlain } from "../../data/encoding/copy-plain.ts";
 import { decodeKey, encodeKey, formatKey, getPrefixRange } from "../../data/encoding/keys.ts";

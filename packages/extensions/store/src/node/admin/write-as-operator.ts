@@ -1,4 +1,4 @@
-import { shortenFileRefs } from "@octopii/common/file-refs";
+import { shortenFileRefs } from "@octopii/machine-common/file-refs";
 import { formatKey } from "../../data/encoding/keys.ts";
 import { isStoreError, StoreRejection } from "../../definition/errors.ts";
 import type { ImportRow } from "../../definition/import.ts";

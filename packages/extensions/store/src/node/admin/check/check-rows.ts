@@ -1,4 +1,5 @@
-import { formatValue, hasFields, isSameValue, type Path } from "@octopii/common";
+import { formatValue, type Path } from "@octopii/common";
+import { hasFields, isSameValue } from "@octopii/machine-common";
 import type { StandardSchema } from "@octopii/rpc";
 import { getTableName } from "../../../data/encoding/keys.ts";
 import type { Structures } from "../../../data/encoding/structures.ts";

@@ -1,7 +1,7 @@
 // Standard Schema cannot list a schema's fields, and JSON Schema shows an optional default as a
 // plain one. Validating a sample would run the application's functions. This file therefore reads
 // the structure of Zod 4. The `partial()` of Zod 3 and of Valibot leaves defaults out.
-import { isObject, objectOrEmpty } from "./is-object.ts";
+import { isObject, objectOrEmpty } from "@octopii/common";
 
 type Definition = ReturnType<typeof objectOrEmpty>;
 

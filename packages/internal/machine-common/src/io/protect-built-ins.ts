@@ -8,7 +8,7 @@
 //
 // Each package bundles its own copy of this module's state. The package that protects a handler
 // must therefore also be the one that calls `restoreBuiltIns`.
-import { isObject } from "../is-object.ts";
+import { isObject } from "@octopii/common";
 import { NativeDate } from "./native-date.ts";
 
 const listEnumerableKeys = Object.keys;

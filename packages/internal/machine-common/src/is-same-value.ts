@@ -1,5 +1,5 @@
 import { isDeepStrictEqual, types } from "node:util";
-import { getTemporalType, toTemporalText } from "./temporal-text.ts";
+import { getTemporalType, toTemporalText } from "@octopii/common";
 
 /**
  * Compares the values of an application. `isDeepStrictEqual` alone would call any two Temporal

@@ -1,5 +1,4 @@
-import { isThenable } from "../awaitable.ts";
-import { isObject } from "../is-object.ts";
+import { isObject, isThenable } from "@octopii/common";
 import { forbidPromises, withPromiseHook } from "./forbid-promises.ts";
 import { type Protection, protectBuiltIns, restoreBuiltIns } from "./protect-built-ins.ts";
 

@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
+import { noopLogger } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
 import { expect, it } from "vitest";
-import { FailureLog, noopLogger } from "../src/index.ts";
+import { FailureLog } from "../src/index.ts";
 
 function create(random: Random | null = { bytes: randomBytes } as unknown as Random) {
   const lines: { errorId?: string; error: Error; suppressed: number }[] = [];

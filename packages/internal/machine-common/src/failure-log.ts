@@ -1,8 +1,6 @@
+import { describeCause, hashText, objectOrEmpty } from "@octopii/common";
 import type { Clock, Logger, Random } from "@octopii/interfaces";
-import { describeCause } from "./errors.ts";
-import { hashText } from "./hash.ts";
 import { allowPatches } from "./io/protect-built-ins.ts";
-import { objectOrEmpty } from "./is-object.ts";
 
 /**
  * Any caller can make a handler fail, so a handler's log lines are limited in each window. One bug

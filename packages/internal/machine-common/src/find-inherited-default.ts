@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { objectOrEmpty } from "./is-object.ts";
+import { objectOrEmpty } from "@octopii/common";
 
 /** An object in the `json` of an ArkType schema. A field with a default counts as optional. */
 interface Shape {

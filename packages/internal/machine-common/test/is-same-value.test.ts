@@ -1,6 +1,7 @@
+import { parseTemporal, type TemporalText, toTemporalText } from "@octopii/common";
 import { otherTemporalValues, temporalValues } from "@octopii/test-helpers/temporal-values";
 import { expect, it } from "vitest";
-import { isSameValue, parseTemporal, type TemporalText, toTemporalText } from "../src/index.ts";
+import { isSameValue } from "../src/index.ts";
 
 const places: ((value: unknown) => unknown)[] = [
   (value) => value,

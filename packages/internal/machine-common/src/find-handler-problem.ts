@@ -1,7 +1,5 @@
-import { objectOrEmpty } from "./is-object.ts";
+import { formatValue, isStandardSchema, objectOrEmpty } from "@octopii/common";
 import { listOptionalDefaults } from "./list-optional-defaults.ts";
-import { formatValue } from "./options.ts";
-import { isStandardSchema } from "./validate-input.ts";
 
 /**
  * Describes the mistake in a handler's object form, or returns null. The caller checks

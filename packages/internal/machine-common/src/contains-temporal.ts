@@ -1,4 +1,4 @@
-import { getTemporalType, TemporalText } from "./temporal-text.ts";
+import { getTemporalType, TemporalText } from "@octopii/common";
 
 /**
  * Whether `value` is or contains a Temporal value or a `Float16Array`, the types that cluster
