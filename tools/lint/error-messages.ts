@@ -1,7 +1,11 @@
 /** Finds code that searches the text of an error message, which may be reworded at any time. */
 
-const search =
-  /\bmessage\??\.(?:includes|startsWith|endsWith|match|indexOf)\(|\.(?:test|exec)\([\w.?]*\bmessage\)/;
+/** A message, or a call that returns one. The formatter may put either on a line of its own. */
+const message = String.raw`(?:\bmessage|\b(?:getErrorMessage|getMessageWithCause|describeCause)\([^()]*\))`;
+const search = new RegExp(
+  String.raw`${message}\s*\??\.(?:includes|startsWith|endsWith|match|indexOf)\(|\.(?:test|exec)\(\s*[\w.?]*${message},?\s*\)`,
+  "g",
+);
 
 /** Files that may search a message, each with its reason. */
 const exceptions: Readonly<Record<string, string>> = {
@@ -12,9 +16,8 @@ const exceptions: Readonly<Record<string, string>> = {
 /** Reports each line of a package's source that searches a `message`. */
 export function inspectErrorMessages(path: string, text: string): string[] {
   if (!/^packages\/.*\/src\//.test(path) || Object.hasOwn(exceptions, path)) return [];
-  return text
-    .split("\n")
-    .flatMap((line, index) =>
-      search.test(line) ? [`${path}:${index + 1}: use the error's code or details`] : [],
-    );
+  return Array.from(text.matchAll(search), ({ index }) => {
+    const line = text.slice(0, index).split("\n").length;
+    return `${path}:${line}: use the error's code or details`;
+  });
 }

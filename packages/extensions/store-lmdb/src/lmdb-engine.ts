@@ -1,4 +1,4 @@
-import { getErrorMessage } from "@octopii/common";
+import { getErrorCode, getErrorMessage } from "@octopii/common";
 import { type Engine, StoreError } from "@octopii/store";
 import { RowFile } from "./io/row-file.ts";
 import { StateFolder } from "./io/state-folder.ts";
@@ -178,8 +178,17 @@ class LmdbEngine implements Engine {
   }
 }
 
-/** Whether LMDB has reported an invalid page or file, as opposed to a failed system call. */
-const isDamage = (error: unknown): boolean =>
-  /MDB_(CORRUPTED|PAGE_NOTFOUND|INVALID|VERSION_MISMATCH|INCOMPATIBLE|PROBLEM|BAD_TXN|CURSOR_FULL)/.test(
-    getErrorMessage(error),
-  );
+/** The return codes of lmdb.h for an invalid page or file. The library does not export them. */
+const damageCodes: ReadonlySet<unknown> = new Set([
+  -30797, // MDB_PAGE_NOTFOUND
+  -30796, // MDB_CORRUPTED
+  -30794, // MDB_VERSION_MISMATCH
+  -30793, // MDB_INVALID
+  -30787, // MDB_CURSOR_FULL
+  -30784, // MDB_INCOMPATIBLE
+  -30782, // MDB_BAD_TXN
+  -30779, // MDB_PROBLEM
+]);
+
+/** Whether LMDB has reported damage, as opposed to a failed system call. */
+const isDamage = (error: unknown): boolean => damageCodes.has(getErrorCode(error));

@@ -29,6 +29,15 @@ const flip =
     return bytes;
   };
 
+/** Clears the type of the last page that contains `text`, which LMDB itself notices. */
+const clearPageType =
+  (text: string) =>
+  (bytes: Buffer): Buffer => {
+    const at = bytes.lastIndexOf(text);
+    const page = at - (at % bytes.readUInt32LE(48));
+    return bytes.fill(0, page + 18, page + 20);
+  };
+
 describe("the engine", () => {
   const original = join(root, "engine");
   const keys = Array.from({ length: 400 }, (_, i) => `key ${String(i).padStart(3, "0")}`);
@@ -106,6 +115,25 @@ describe("the engine", () => {
     await engine.close();
     expect(await engine.persistence?.open(directory)).toBeNull();
     expect(countRows(engine)).toBe(0);
+    await engine.close();
+  });
+
+  it("discards a database in which LMDB finds an invalid page while it opens", async () => {
+    const directory = copy(original);
+    edit(directory, clearPageType("rows"));
+    const { engine, checkpoint } = await open(directory);
+    expect(checkpoint).toBeNull();
+    await engine.close();
+  });
+
+  it("discards a database in which a commit has found an invalid page", async () => {
+    const directory = copy(original);
+    edit(directory, clearPageType("key 200"));
+    const { engine } = await open(directory);
+    engine.put("key 200", Uint8Array.of(1));
+    await expect(engine.persistence?.persist(Uint8Array.of(8))).rejects.toThrow("Cannot write");
+    await engine.close();
+    expect(await engine.persistence?.open(directory)).toBeNull();
     await engine.close();
   });
 
