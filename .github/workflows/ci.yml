@@ -132,7 +132,7 @@ jobs:
         with:
           node-version: "26"
       # tools/conformance/fetch.ts pins the upstream releases and lists the excluded files.
-      - run: npx -y pnpm@12 conformance:fetch
+      - run: npx -y pnpm@12 -C tools conformance:fetch
       - run: npx -y pnpm@12 conformance etcd-raft .cache/conformance/etcd-raft
       - run: npx -y pnpm@12 conformance porcupine .cache/conformance/porcupine
 

@@ -68,7 +68,10 @@ jobs:
           - deployments
           - upgrade
           - model
+          - bursts
+          - small-disk
           - files
+          - million-uploads
           - transfers
           - windows
           - mutation-1
@@ -99,6 +102,7 @@ jobs:
           - kubernetes
           - migrations
           - slow-links
+          - slow-puts
           - million-files
           - million-rows
           - resends

@@ -26,7 +26,9 @@ jobs:
           package-manager-cache: false
       - run: npx -y pnpm@12 install --frozen-lockfile
       # Fails unless the commit has the tag of its version and no changeset is pending.
-      - run: npx -y pnpm@12 release:publish "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --pack-only
+      - run: >-
+          npx -y pnpm@12 -C tools release:publish
+          "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" --pack-only
       - uses: actions/upload-artifact@v7
         with:
           name: tarballs

@@ -49,7 +49,7 @@ export default defineConfig({
   head: [["link", { rel: "icon", href: "data:," }]],
   cacheDir: "../.cache/vitepress",
   metaChunk: true,
-  // `pnpm check:conventions` checks the links of all Markdown files, including their anchors.
+  // `pnpm -C tools check:conventions` checks all links, including their anchors.
   ignoreDeadLinks: true,
   markdown: { anchor: { slugify: toAnchor }, config: adaptMarkdown },
   vite: {

@@ -1,4 +1,4 @@
-/** `pnpm bench:page`: generates the tables and the chart from the committed results. */
+/** `pnpm -C tools bench:page`: generates the tables and the chart from the committed results. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseCommandLine } from "../shared/command-line.ts";
@@ -6,7 +6,7 @@ import { repositoryRoot } from "../shared/root.ts";
 import { listUnrecorded, readRuns, renderFiles } from "./render-results.ts";
 
 parseCommandLine(
-  `Usage: pnpm bench:page
+  `Usage: pnpm -C tools bench:page
 
 Generates bench/RESULTS.md, and the tables and the chart of docs/benchmarks.md and README.md, from
 the files that "pnpm bench --record" wrote to bench/results.`,

@@ -1,4 +1,4 @@
-/** `pnpm fixtures:record`: records the disk and wire formats of a release. */
+/** `pnpm -C tools fixtures:record`: records the disk and wire formats of a release. */
 import { execFileSync } from "node:child_process";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
 import { repositoryRoot } from "../shared/root.ts";
@@ -6,7 +6,7 @@ import { recordRelease } from "./fixture.ts";
 import { formats } from "./formats.ts";
 
 parseCommandLine(
-  `Usage: pnpm fixtures:record
+  `Usage: pnpm -C tools fixtures:record
 
 Records what the current commit stores and sends in tools/compatibility/fixtures/COMMIT. The tests
 read every recorded commit. An existing folder is never overwritten.`,

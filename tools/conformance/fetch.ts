@@ -1,4 +1,4 @@
-/** `pnpm conformance:fetch`: downloads the test data of etcd and Porcupine from pinned releases. */
+/** `pnpm -C tools conformance:fetch`: downloads the pinned test data of etcd and Porcupine. */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
@@ -83,7 +83,7 @@ function fetchSuite(upstream: Upstream, checkout: string, target: string): void 
 }
 
 parseCommandLine(
-  `Usage: pnpm conformance:fetch
+  `Usage: pnpm -C tools conformance:fetch
 
 Clones pinned releases of etcd-io/raft and Porcupine, verifies their test data, and copies it to
 $OCTOPII_CONFORMANCE_DIR (default: .cache/conformance), where "pnpm test" looks for it.`,

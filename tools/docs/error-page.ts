@@ -32,7 +32,7 @@ outline: 2
 
 # Errors and alarms
 
-<!-- Generated from docstrings by "pnpm docs:errors". Do not edit. -->
+<!-- Generated from docstrings by "pnpm -C tools docs:errors". Do not edit. -->
 
 Test an error's stable \`code\` with its package's guard, such as \`isStoreError(error, code)\`, and
 not with \`instanceof\`. An aborted call rejects with its signal's reason instead. A reason that

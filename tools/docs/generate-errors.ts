@@ -1,4 +1,4 @@
-/** `pnpm docs:errors`: writes the page of error codes and alarms. */
+/** `pnpm -C tools docs:errors`: writes the page of error codes and alarms. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryRoot } from "../shared/root.ts";

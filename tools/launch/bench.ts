@@ -27,7 +27,7 @@ Benchmarks (default: all, which takes 60 to 90 minutes):
 ${summaries.join("\n")}
 
 Options:
-  --record       also write each benchmark's results to bench/results, for "pnpm bench:page"
+  --record       also write the results to bench/results, for "pnpm -C tools bench:page"
   --json FILE    also write the results and samples of one benchmark to FILE
 
 A benchmark is stopped after ${timeoutMinutes} minutes, and busy after ${getTimeoutMinutes("busy")}.

@@ -92,7 +92,9 @@ for (const path of new Set([...reports.keys(), ...committed])) {
   const after = reports.get(path) ?? "";
   if (before === after) continue;
   if (values.update !== true) {
-    console.error(`${createPatch(path, before, after)}${path} is stale. Run pnpm api:update.\n`);
+    console.error(
+      `${createPatch(path, before, after)}${path} is stale. Run pnpm -C tools api:update.\n`,
+    );
     process.exitCode = 1;
   } else if (after === "") rmSync(file);
   else writeFiles(repositoryRoot, [[path, after]]);

@@ -1,6 +1,6 @@
 /**
- * `pnpm check:packages`: packs every public package and checks the tarball: its contents, its
- * manifest (publint) and its types (attw). `pnpm release:check` installs and imports it.
+ * `pnpm -C tools check:packages`: packs every public package and checks the tarball: its contents,
+ * its manifest (publint) and its types (attw). `pnpm release:check` installs and imports it.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** `pnpm check:imports`: enforces the rules in .dependency-cruiser.cjs. */
+/** `pnpm -C tools check:imports`: enforces the rules in .dependency-cruiser.cjs. */
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { cruise, type ICruiseResult } from "dependency-cruiser";

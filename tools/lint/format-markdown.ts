@@ -1,4 +1,4 @@
-/** The Markdown half of `pnpm format`: rewraps every Markdown file in place. */
+/** The Markdown half of `pnpm -C tools format`: rewraps every Markdown file in place. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDocument, listFiles, readText } from "../shared/files.ts";

@@ -30,7 +30,7 @@ function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
     type,
     engines,
     sideEffects: false,
-    // `pnpm release:publish` adds it to the packed manifest.
+    // `pnpm -C tools release:publish` adds it to the packed manifest.
     repository: undefined,
     scripts: {
       ...(manifest.scripts as object),

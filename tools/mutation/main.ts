@@ -1,4 +1,4 @@
-/** `pnpm mutation`: checks that the unit tests and the simulator detect deliberate bugs. */
+/** `pnpm -C tools mutation`: checks that the tests and the simulator detect deliberate bugs. */
 import { writeFileSync } from "node:fs";
 import { selectShard } from "@octopii/test-helpers/select-shard";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.ts";
@@ -9,7 +9,7 @@ import { mutants } from "./mutants/index.ts";
 import { type MutantResult, runMutants } from "./run-mutants.ts";
 
 const { values, positionals } = parseCommandLine(
-  `Usage: pnpm mutation [FILTER...] [OPTIONS]
+  `Usage: pnpm -C tools mutation [FILTER...] [OPTIONS]
 
 Applies each mutant (a deliberate bug) to a copy of the packages. The mutant is killed if a unit
 test or a simulator seed fails that passes without it. Otherwise it survived.

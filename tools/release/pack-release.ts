@@ -20,7 +20,9 @@ export function hasChangesets(cwd: string): boolean {
 /** Rejects unless the files in `cwd` are those of the version's tag, to which the READMEs link. */
 export async function checkReleaseCommit(cwd: string): Promise<void> {
   if (hasChangesets(cwd))
-    throw new Error('A changeset is pending. Run "pnpm release:version", and commit the result.');
+    throw new Error(
+      'A changeset is pending. Run "pnpm -C tools release:version", and commit the result.',
+    );
   const changes = await runStep({ cwd }, "git", "status", "--porcelain");
   if (changes !== "") throw new Error(`Commit or remove these changes first:\n${changes}`);
   const tag = `v${readJson<Manifest>(join(cwd, "packages/core/package.json")).version}`;

@@ -7,7 +7,9 @@ import { repositoryUrlVariable } from "./repository-url.ts";
 import { stagePackage, stagingFolder } from "./stage-package.ts";
 
 if (process.env.npm_command === "publish") {
-  console.error('This would publish without a repository. Run "pnpm release:publish URL" instead.');
+  console.error(
+    'This would publish without a repository. Run "pnpm -C tools release:publish URL" instead.',
+  );
   process.exit(1);
 }
 

@@ -1,4 +1,4 @@
-/** `pnpm release:publish`: builds, packs and publishes the tagged commit. */
+/** `pnpm -C tools release:publish`: builds, packs and publishes the tagged commit. */
 import { spawnSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import { checkReleaseCommit, packRelease } from "./pack-release.ts";
 import { parseRepositoryUrl } from "./repository-url.ts";
 
 const { values, positionals } = parseCommandLine(
-  `Usage: pnpm release:publish URL [--pack-only]
+  `Usage: pnpm -C tools release:publish URL [--pack-only]
 
 Rebuilds the packages, packs them into .cache/release, and publishes those that your npm registry
 does not have. The commit must have the tag vVERSION. Changes no tracked file, so run it again after

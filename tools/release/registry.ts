@@ -71,7 +71,7 @@ export async function publishCopy({ env }: Registry, cwd: string): Promise<strin
   const install = () => runStep({ cwd }, "pnpm", "install", "--frozen-lockfile");
   await git("init");
   await install();
-  await runStep({ cwd, env }, "pnpm", "release:version");
+  await runStep({ cwd, env }, "pnpm", "-C", "tools", "release:version");
   // The workflow installs the versioned commit, so the lockfile must still match.
   await install();
   const { version } = readJson<{ version: string }>(join(cwd, "packages/core/package.json"));
@@ -83,6 +83,8 @@ export async function publishCopy({ env }: Registry, cwd: string): Promise<strin
   await runStep(
     { cwd, env: hardened, timeoutMs: 900_000 },
     "pnpm",
+    "-C",
+    "tools",
     "release:publish",
     placeholderUrl,
   );

@@ -43,5 +43,5 @@ if (import.meta.main) {
     const updated = removeUnpublishedNote(path, page);
     if (updated !== page) writeFileSync(join(repositoryRoot, path), updated);
   }
-  console.log('The notes are removed. Run "pnpm format", and commit the changes.');
+  console.log('The notes are removed. Run "pnpm -C tools format", and commit the changes.');
 }

@@ -1,4 +1,4 @@
-/** Passes the URL from `pnpm release:publish` to each package's `prepack` script. */
+/** Passes the URL from `pnpm -C tools release:publish` to each package's `prepack` script. */
 export const repositoryUrlVariable = "RELEASE_REPOSITORY_URL";
 
 /**

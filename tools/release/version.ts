@@ -1,4 +1,4 @@
-/** `pnpm release:version`: turns the changesets into one version for all packages. */
+/** `pnpm -C tools release:version`: turns the changesets into one version for all packages. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseCommandLine } from "../shared/command-line.ts";
@@ -8,7 +8,7 @@ import { type Manifest, readJson } from "../shared/workspace.ts";
 import { hasChangesets } from "./pack-release.ts";
 
 parseCommandLine(
-  `Usage: pnpm release:version
+  `Usage: pnpm -C tools release:version
 
 Turns the pending changesets, if there are any, into one version for all packages. Commits nothing.`,
   {},

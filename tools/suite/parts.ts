@@ -23,16 +23,40 @@ const testsWithoutQuic = [
   "integration/dev",
 ];
 
-/** The tests of deployments that need neither root nor containers. */
-const deploymentTests = [
-  "alerts.long",
-  "chart.long",
-  "core-template.long",
-  "prometheus.long",
-  "reload.long",
-  "rolling-update.long",
-  "starter-deploy.long",
-];
+/**
+ * The parts that run the `*.long.test.ts` files, with their filters. Vitest runs every file whose
+ * path contains a filter. A part's files run together, so a file that measures time has its own.
+ */
+const longFiles: Readonly<Record<string, readonly string[]>> = {
+  frameworks: ["frameworks.long", "runtimes.long"],
+  nextjs: ["nextjs.long"],
+  // These need neither root nor containers.
+  deployments: [
+    "alerts.long",
+    "chart.long",
+    "core-template.long",
+    "prometheus.long",
+    "reload.long",
+    "rolling-update.long",
+    "starter-deploy.long",
+  ],
+  upgrade: ["tools/compatibility/"],
+  model: ["tools/model/"],
+  "slow-links": ["slow-links.long"],
+  "slow-puts": ["files/slow-link.long"],
+  bursts: ["bursts.long"],
+  "small-disk": ["small-disk.long"],
+  files: ["backup/test/files.long"],
+  "million-files": ["files/million.long"],
+  "million-uploads": ["scan-million.long"],
+  "million-rows": ["million-rows.long"],
+  transfers: ["transfers.long"],
+  windows: ["tools/windows/"],
+  containers: ["containers.long"],
+  // Together, these two would build one base image in OCTOPII_TEST_IMAGES.
+  kubernetes: ["test/kubernetes.long"],
+  migrations: ["migrations-kubernetes.long"],
+};
 
 const build: Part = { name: "build", command: ["pnpm", "build"] };
 
@@ -45,7 +69,7 @@ export const tiers: Readonly<Record<string, (directory: string) => Part[]>> = {
 };
 
 function listChecks(): string[] {
-  const { scripts } = readJson<{ scripts: object }>(join(repositoryRoot, "package.json"));
+  const { scripts } = readJson<{ scripts: object }>(join(repositoryRoot, "tools/package.json"));
   return Object.keys(scripts).filter((name) => name.startsWith("check:"));
 }
 
@@ -80,40 +104,28 @@ function listFullParts(directory: string): Part[] {
 /** Returns the parts of `pnpm test:long`. Each is sized for 30 minutes on two 2 GHz cores. */
 function listLongParts(directory: string): Part[] {
   const simulation = ["--profile", "nightly-mix", "--seeds", "100000", "--minutes", "25"];
+  // The folders of these tests also have long files, which belong to other parts.
+  const shortProjects = ["fast*", "medium", "slow*", "root"].map((name) => `--project=${name}`);
   const withoutQuic = {
     OCTOPII_TEST_REQUIRE_QUIC: "",
     NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "hide-quic.cjs"))}`,
   };
-  const mutation = ["pnpm", "mutation", "--by", "simulator", "--min-score", "95"];
+  // A hosted runner lacks the disk space for the full size.
+  const smallerFiles = { FILES_LARGE_MIB: "512", FILES_SMALL_COUNT: "10000" };
+  const mutation = ["pnpm", "-C", "tools", "mutation", "--by", "simulator", "--min-score", "95"];
   return [
     build,
     ...listLongModeParts(directory),
-    { ...createVitestPart(directory, "without-quic", testsWithoutQuic), env: withoutQuic },
-    createVitestPart(directory, "frameworks", [
-      "--project=long",
-      "frameworks.long",
-      "runtimes.long",
-    ]),
-    createVitestPart(directory, "nextjs", ["--project=long", "nextjs.long"]),
-    createVitestPart(directory, "deployments", ["--project=long", ...deploymentTests]),
-    createVitestPart(directory, "upgrade", ["--project=long", "compatibility/"]),
-    createVitestPart(directory, "model", ["--project=long", "tools/model/"]),
-    createVitestPart(directory, "slow-links", ["--project=long", "slow-links.long"]),
-    // A hosted runner lacks the disk space for the full size.
     {
-      ...createVitestPart(directory, "files", ["--project=long", "files.long"]),
-      env: { FILES_LARGE_MIB: "512", FILES_SMALL_COUNT: "10000" },
+      ...createVitestPart(directory, "without-quic", [...shortProjects, ...testsWithoutQuic]),
+      env: withoutQuic,
     },
-    createVitestPart(directory, "million-files", ["--project=long", "million.long"]),
-    createVitestPart(directory, "million-rows", ["--project=long", "million-rows.long"]),
-    createVitestPart(directory, "transfers", ["--project=long", "transfers.long"]),
-    createVitestPart(directory, "windows", ["--project=long", "tools/windows/"]),
-    createVitestPart(directory, "containers", ["--project=long", "containers.long"]),
+    ...Object.entries(longFiles).map(([name, filters]) => ({
+      ...createVitestPart(directory, name, ["--project=long", ...filters]),
+      ...(name === "files" && { env: smallerFiles }),
+    })),
     ...createShards("mutation", 4, (name) => ({ name, command: mutation })),
     createScriptPart(directory, "sim", "sim", ...simulation, "--report", ".cache/sim-failures"),
-    // A part's files run together, and these two would build one base image in OCTOPII_TEST_IMAGES.
-    createVitestPart(directory, "kubernetes", ["--project=long", "test/kubernetes.long"]),
-    createVitestPart(directory, "migrations", ["--project=long", "migrations-kubernetes.long"]),
   ];
 }
 
@@ -175,7 +187,7 @@ export function createVitestCommand(countsFile: string, ...args: string[]): stri
 }
 
 function createCheckPart(tasks: readonly string[]): Part {
-  const options = ["--continue", "--output-logs=new-only"];
+  const options = ["--continue", "--filter=@octopii/tools"];
   return { name: "check", command: ["turbo", "run", ...tasks, ...options] };
 }
 
@@ -202,6 +214,6 @@ function createSimulationPart(
 function createConformancePart(directory: string, suite: string): Part {
   const data = join(conformanceDirectory, suite);
   const part = createScriptPart(directory, suite, "conformance", suite, data);
-  const remedy = 'Run "pnpm conformance:fetch", or set OCTOPII_CONFORMANCE_DIR.';
+  const remedy = 'Run "pnpm -C tools conformance:fetch", or set OCTOPII_CONFORMANCE_DIR.';
   return existsSync(data) ? part : { ...part, skipReason: `${data} does not exist. ${remedy}` };
 }

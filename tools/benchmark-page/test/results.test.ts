@@ -5,7 +5,7 @@ import { readRuns, renderFiles } from "../render-results.ts";
 
 it.each(Object.entries(renderFiles(readRuns())))("%s has the committed results", (path, text) => {
   const committed = readText(path);
-  expect(committed, "It is stale. Run pnpm bench:page").toBe(text);
+  expect(committed, "It is stale. Run pnpm -C tools bench:page").toBe(text);
 });
 
 it.each([

@@ -43,5 +43,5 @@ it("reads a wrapped item, and does not count one without a remedy", () => {
 
 it("matches the committed page", async () => {
   const page = readText(errorPagePath);
-  expect(page, 'Run "pnpm docs:errors"').toBe(await renderErrorPage(entries));
+  expect(page, 'Run "pnpm -C tools docs:errors"').toBe(await renderErrorPage(entries));
 });

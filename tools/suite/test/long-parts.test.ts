@@ -1,9 +1,33 @@
 import { selectShard } from "@octopii/test-helpers/select-shard";
 import { expect, it } from "vitest";
-import { readText } from "../../shared/files.ts";
+import { listFiles, readText } from "../../shared/files.ts";
+import { repositoryRoot } from "../../shared/root.ts";
 import { tiers } from "../parts.ts";
 
 const parts = tiers.long?.("counts") ?? [];
+
+const longFiles = listFiles(repositoryRoot, ".", (path) => path.endsWith(".long.test.ts"));
+const vitestParts = parts
+  .filter(({ command }) => command[0] === "vitest")
+  .map(({ name, command }) => ({
+    name,
+    isLong: command.includes("--project=long"),
+    hasEveryProject: !command.some((arg) => arg.startsWith("--project")),
+    filters: command.slice(2).filter((arg) => !arg.startsWith("--")),
+  }));
+
+it.for(longFiles)("runs %s in exactly one part", (path) => {
+  const names = vitestParts
+    .filter(({ isLong, hasEveryProject }) => isLong || hasEveryProject)
+    .filter(({ filters }) => filters.some((filter) => path.includes(filter)))
+    .map(({ name }) => name);
+  expect(names, "Edit longFiles in tools/suite/parts.ts").toHaveLength(1);
+});
+
+it("has no filter that matches no long file", () => {
+  const filters = vitestParts.flatMap((part) => (part.isLong ? part.filters : []));
+  expect(filters.filter((filter) => !longFiles.some((path) => path.includes(filter)))).toEqual([]);
+});
 
 it.for(["disk-errors", "sequences", "backup", "mutation"])(
   "runs each item in exactly one shard of %s",

@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url";
 import ts from "typescript";
 import { expect, it } from "vitest";
 
-// `pnpm check:types` checks the same files with TypeScript 7, whose limits differ.
+// `pnpm -C tools check:types` checks the same files with TypeScript 7, whose limits differ.
 it("infers the inputs of Zod, Valibot and ArkType with TypeScript 6", { timeout: 120_000 }, () => {
   const paths = ["core/test/machines", "extensions/store/test"].map((folder) =>
     fileURLToPath(new URL(`../../../packages/${folder}/schema-libraries.test.ts`, import.meta.url)),

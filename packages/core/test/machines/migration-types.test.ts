@@ -1,4 +1,4 @@
-// `pnpm check:types` compiles this file, and fails if a marked line has no error.
+// `pnpm -C tools check:types` compiles this file, and fails if a marked line has no error.
 // oxlint-disable typescript/ban-ts-comment -- Those lines must not compile.
 import { expect, it } from "vitest";
 import { cloneState, defineStateMachine, type Migration } from "../../src/index.ts";

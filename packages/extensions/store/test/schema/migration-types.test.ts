@@ -2,7 +2,7 @@ import { expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
 import { defineModule, defineStore, type Migration, missing, table } from "../../src/index.ts";
 
-// `pnpm check:types` checks this file. It fails if a line that expects an error has none.
+// `pnpm -C tools check:types` checks this file. It fails if a line that expects an error has none.
 // oxlint-disable typescript/ban-ts-comment -- the expected errors are the assertions
 
 const v1 = {
