@@ -1,4 +1,3 @@
-import { crc32 } from "node:zlib";
 import { describeIssues, getErrorMessage } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { noExpiry, readExpiry, withoutExpiry } from "../data/encoding/expiry.ts";
@@ -19,6 +18,7 @@ import type { IndexDefinition, TableDefinition } from "../definition/define-tabl
 import { StoreError } from "../definition/errors.ts";
 import type { Transaction } from "../execution/executor/transaction.ts";
 import { buildIndexes } from "./build-indexes.ts";
+import { EntryOwners } from "./entry-owners.ts";
 import { RowError } from "./migration-errors.ts";
 import type { MigrationPlan } from "./migration-plan.ts";
 import { type RowPosition, visitRows } from "./visit-rows.ts";
@@ -27,11 +27,6 @@ import { writeDespiteIndexes } from "./write-despite-indexes.ts";
 /** Where a {@link RowPreparation} continues. */
 export type PreparationPosition =
   { readonly phase: "check" | "fill"; readonly rows: RowPosition } | { readonly phase: "index" };
-
-/** Bounds the memory of the search for duplicates. The build of the index finds any others. */
-const maxClaimsPerMap = 16_384;
-/** One large Map would block the event loop each time that it grows. */
-const claimMaps = 128;
 
 /**
  * Brings the rows to a migration's `from`, as the last release of that version would have done if
@@ -52,7 +47,7 @@ export class RowPreparation {
   readonly #readers: ReadonlyMap<string, MigrationPlan>;
   readonly #clock: Clock;
   /** The row that has each unique value, for the values that no stored index has. */
-  readonly #claims = new Map<number, Map<string, string>>();
+  #owners = new EntryOwners();
 
   constructor(plan: MigrationPlan, clock: Clock) {
     this.#plan = plan;
@@ -89,7 +84,7 @@ export class RowPreparation {
     };
     const start = position ?? { tables: [...this.#readers.keys()].filter(needsCheck) };
     const next = visitRows(view, start, this.#clock, (...row) => this.#checkRow(view, ...row));
-    if (next === null) this.#claims.clear();
+    if (next === null) this.#owners = new EntryOwners();
     return next;
   }
 
@@ -128,9 +123,8 @@ export class RowPreparation {
     if (entries instanceof Error) throw createMisfit(plan, table, rowKey, entries.message);
     for (const [entryKey, values] of entries) {
       if (!isExclusive(index, values)) continue;
-      const claim = `${table}\0${declared.name}\0${entryKey}`;
-      const claims = this.#claims.getOrInsertComputed(crc32(claim) % claimMaps, () => new Map());
-      const other = claims.get(claim) ?? findOwner(view, table, entryKey);
+      const other =
+        this.#owners.get(table, declared.name, entryKey) ?? findOwner(view, table, entryKey);
       // During a trial, the old code may have changed the other row since it was checked.
       if (other !== undefined && other !== rowKey && isPresent(view, other)) {
         const bytes = view.reader.get(other) as Uint8Array;
@@ -138,7 +132,7 @@ export class RowPreparation {
         if (listEntries(table, index, other, otherRow).has(entryKey))
           throw this.#createDuplicate(table, declared, rowKey);
       }
-      if (claims.size < maxClaimsPerMap) claims.set(claim, rowKey);
+      this.#owners.set(table, declared.name, entryKey, rowKey);
     }
   }
 
