@@ -362,7 +362,7 @@ describe("octopii call", () => {
 
   it("reports a rejection, a failure and an unknown name", async () => {
     expect(await call("add", "-1", "--json")).toMatchObject({
-      ...failure(1, "rejected the call with NEGATIVE"),
+      ...failure(1, 'rejected the call with NEGATIVE {"amount":-1}. Nothing'),
       stdout: '{"rejection":"NEGATIVE","data":{"amount":-1}}\n',
     });
     expect(await call("fail", '"boom"')).toMatchObject(failure(1, "boom"));

@@ -1,11 +1,10 @@
 import { getErrorMessage, objectOrEmpty } from "@octopii/common";
+import { defaultMessageKey } from "@octopii/machine-common";
 import { printToStderr } from "@octopii/system";
 import { toJsonValue } from "./to-json-value.ts";
 
 /** Marks a `Rejection`. Importing `isRejection` would load all of core. */
 const rejectionKey = Symbol.for("octopii.rejection");
-/** Marks a store's rejection whose author gave no message. */
-const defaultMessageKey = Symbol.for("octopii.defaultMessage");
 /** The rejections that a store creates itself. Their messages are for the programmer. */
 const storeRejectionCodes: readonly unknown[] = ["KEY_EXISTS", "UNIQUE_VIOLATION"];
 

@@ -1,5 +1,6 @@
 export { boundsMs, CallCounter, sampleHandler } from "./call-counter.ts";
 export { containsTemporal } from "./contains-temporal.ts";
+export { defaultMessageKey } from "./default-message.ts";
 export { FailureLog } from "./failure-log.ts";
 export { findHandlerProblem } from "./find-handler-problem.ts";
 export { findInheritedDefault } from "./find-inherited-default.ts";
