@@ -74,11 +74,15 @@ interface PendingCall {
   readonly stopListening: (() => void) | undefined;
 }
 
+/** See {@link Batcher}. */
+type GroupState = "gathering" | "waiting" | "sending" | "paused" | "late" | "excess" | "ended";
+
 /**
  * Calls with the same timeout that were made in one turn, or while their batch waited to be sent.
  * If the response covers only some of them, the rest are sent as a new batch of the same group.
  */
 interface Group {
+  state: GroupState;
   calls: PendingCall[];
   /** `count` and `bytes` are the group's share of the limits on pending calls. */
   count: number;
@@ -137,6 +141,15 @@ const maxRetryMarginMs = 250;
  * Sends the calls of each event-loop turn in batches, and retries a batch until its deadline. This
  * is the only retry loop of a store call, because only the origin knows all earlier attempts.
  *
+ * The calls travel in groups. A group has one of these states, which only `#enter` changes:
+ * - `gathering`: it accepts the calls of this turn, and then becomes `waiting`.
+ * - `waiting`: it needs room among the batches in flight, and then becomes `sending` or `late`.
+ * - `sending`: it has attempts in flight. A response, or the last failure, makes it `paused`.
+ * - `paused`: if it has calls to send again, it becomes `waiting`, at once or after a delay.
+ * - `late`: it is too close to its deadline for a new batch, and waits to time out.
+ * - `excess`: it has the calls beyond the limits on pending calls, and waits to reject them.
+ * - `ended`: its calls have settled. A timeout or `close()` leads here from every state.
+ *
  * The commands of an attempt without a response may have run. The leader recognizes a retry by the
  * batch's ID and time (see `runBatch`), so from then on the batch is repeated unchanged, and an
  * error has the outcome `unknown`. Commands move to a new batch only if they are known to have had
@@ -154,18 +167,16 @@ export class Batcher {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
   readonly #idPrefix: string;
+  readonly #shortcut: TurnShortcut;
   /** The groups that still accept calls, by timeout. */
   readonly #open = new Map<number, Group>();
+  /** The groups that have not ended, and then those in each state, all in order of entry. */
   readonly #groups = new Set<Group>();
-  /** The groups that wait for further calls of this turn, in order. */
   readonly #gathering = new Set<Group>();
-  readonly #shortcut: TurnShortcut;
-  /** The groups that wait for room among the batches in flight, in order. */
   readonly #waiting = new Set<Group>();
-  /** The groups in flight, oldest first, with their share of `#sendingBytes`. */
+  /** The values are the groups' shares of `#sendingBytes`. */
   readonly #sending = new Map<Group, number>();
   readonly #work = new PendingWork();
-  /** The calls beyond the limits on pending calls. This group is never sent. */
   #excess: Group | null = null;
   #sequence = 0;
   #pendingCalls = 0;
@@ -237,7 +248,7 @@ export class Batcher {
   }
 
   #getExcess(): Group {
-    this.#excess ??= this.#createGroup(excessDelayMs, (group) => {
+    this.#excess ??= this.#createGroup("excess", excessDelayMs, (group) => {
       this.#excess = null;
       const message = `The caller has reached its limit of ${maxPendingCalls} pending calls or ${maxPendingBytes} bytes. Wait for some of them, then retry.`;
       this.#end(group, new StoreError("OCTOPII_BUSY", message));
@@ -265,11 +276,11 @@ export class Batcher {
     if (group.count >= maxBatchCalls || group.bytes + bytes > this.#maxBytes) return false;
     const { calls, responseBytes } = fullQueries;
     if (group.count >= calls && group.count * this.#resultBytes >= responseBytes) return false;
-    return !this.#waiting.has(group) || this.#getAgeMs(group) < group.timeoutMs / 100;
+    return group.state === "gathering" || this.#getAgeMs(group) < group.timeoutMs / 100;
   }
 
   #openGroup(timeoutMs: number): Group {
-    const group = this.#createGroup(timeoutMs, () => this.#timeOut(group));
+    const group = this.#createGroup("gathering", timeoutMs, () => this.#timeOut(group));
     // Background commands must run in order. With the timeouts A, B, A, the third call would join
     // the first one's group and overtake the second, so close the earlier groups.
     if (this.#kind === "background") this.#open.clear();
@@ -282,11 +293,12 @@ export class Batcher {
   }
 
   #stopGathering(group: Group): void {
-    if (this.#gathering.delete(group)) this.#enqueue(group);
+    if (group.state === "gathering") this.#enter(group, "waiting");
   }
 
-  #createGroup(timeoutMs: number, onTimeout: (group: Group) => void): Group {
+  #createGroup(state: GroupState, timeoutMs: number, onTimeout: (group: Group) => void): Group {
     const group: Group = {
+      state,
       calls: [],
       count: 0,
       bytes: 0,
@@ -305,14 +317,21 @@ export class Batcher {
     return group;
   }
 
-  #enqueue(group: Group): void {
-    if (this.#groups.has(group)) this.#waiting.add(group);
-    this.#sendWaiting();
-  }
-
-  #dequeue(group: Group): void {
-    this.#waiting.delete(group);
-    if (this.#open.get(group.timeoutMs) === group) this.#open.delete(group.timeoutMs);
+  /** Changes a group's state, cancels its next step, and sends the groups that now have room. */
+  #enter(group: Group, state: Exclude<GroupState, "gathering" | "excess">): void {
+    const previous = group.state;
+    if (previous === "ended") return;
+    group.state = state;
+    group.nextStep?.cancel();
+    if (previous === "gathering") this.#gathering.delete(group);
+    else if (previous === "waiting") this.#waiting.delete(group);
+    else if (previous === "sending") {
+      this.#sendingBytes -= this.#sending.get(group) as number;
+      this.#sending.delete(group);
+    }
+    if (state === "waiting") this.#waiting.add(group);
+    else if (this.#open.get(group.timeoutMs) === group) this.#open.delete(group.timeoutMs);
+    if (state === "waiting" || previous === "sending") this.#sendWaiting();
   }
 
   #getSendable(): Iterable<Group> {
@@ -329,23 +348,19 @@ export class Batcher {
       const { size } = this.#sending;
       const exceedsBytes = size > 0 && this.#sendingBytes + bytes > this.#maxSendingBytes;
       if (size >= maxSendingBatches || exceedsBytes) return;
-      this.#dequeue(group);
-      if (group.batch === null && this.#getAgeMs(group) >= getLastSendMs(group)) continue;
-      group.batch ??= this.#createBatch(group);
-      if (group.calls.length === 0) this.#end(group, null);
-      else {
-        this.#sending.set(group, bytes);
-        this.#sendingBytes += bytes;
-        void this.#attempt(group);
-      }
+      if (group.batch === null && this.#getAgeMs(group) >= getLastSendMs(group))
+        this.#enter(group, "late");
+      else this.#startSending(group, bytes);
     }
   }
 
-  /** Cancels the group's next step, and frees its share of the limits on batches in flight. */
-  #stopSending(group: Group): void {
-    group.nextStep?.cancel();
-    this.#sendingBytes -= this.#sending.get(group) ?? 0;
-    if (this.#sending.delete(group)) this.#sendWaiting();
+  #startSending(group: Group, bytes: number): void {
+    group.batch ??= this.#createBatch(group);
+    if (group.calls.length === 0) return this.#end(group, null);
+    this.#sending.set(group, bytes);
+    this.#sendingBytes += bytes;
+    this.#enter(group, "sending");
+    void this.#attempt(group);
   }
 
   #schedule(group: Group, delayMs: number, step: () => void): void {
@@ -367,7 +382,7 @@ export class Batcher {
       handle = () => this.#fail(group, error);
     }
     // Another attempt may already have received a response.
-    if (!this.#groups.has(group) || group.batch !== batch) return;
+    if (group.state !== "sending" || group.batch !== batch) return;
     group.attempts--;
     handle();
   }
@@ -390,7 +405,7 @@ export class Batcher {
     // An attempt that is in flight may still run, so this error cannot decide the outcome.
     if (group.attempts > 0)
       return this.#schedule(group, replacementDelayMs, () => this.#hedge(group));
-    this.#stopSending(group);
+    this.#enter(group, "paused");
     const outcome = this.#getOutcome(group);
     if (!group.retries.mayHaveRun && isStoreError(error, "OCTOPII_TOO_LARGE"))
       return this.#rejectFirst(group, error);
@@ -409,14 +424,14 @@ export class Batcher {
     first?.stopListening?.();
     first?.reject(error);
     group.batch = null;
-    this.#enqueue(group);
+    this.#enter(group, "waiting");
   }
 
   #retry(group: Group, delayMs: number): void {
     // If no attempt can have run, the retry needs no deduplication. Create a new batch then, with
     // the current time and without the calls that were aborted meanwhile.
     if (!group.retries.mayHaveRun) group.batch = null;
-    this.#schedule(group, delayMs, () => this.#enqueue(group));
+    this.#schedule(group, delayMs, () => this.#enter(group, "waiting"));
   }
 
   #createBatch(group: Group): Batch {
@@ -441,9 +456,9 @@ export class Batcher {
     // Null results mean that this attempt ran nothing. Another one in flight may still run, and a
     // new batch would then repeat its commands, so wait for it.
     if (results === null && group.attempts > 0) return;
-    this.#stopSending(group);
+    this.#enter(group, "paused");
     if (results === null) {
-      if (this.#kind === "queries") return this.#enqueue(group);
+      if (this.#kind === "queries") return this.#enter(group, "waiting");
       // The leader cannot detect duplicates at the batch's time. A corrected time makes it a new
       // batch, which is safe only if no earlier attempt can have run.
       if (group.retries.mayHaveRun) this.#end(group, createExpiredError(group.retries.lastError));
@@ -454,12 +469,9 @@ export class Batcher {
     group.lostAttempts = wasSuspect ? 1 : 0;
     group.attempts = 0;
     const last = results.length - 1;
-    const answered = group.calls.splice(
-      0,
-      isRefusal(results[last]) ? group.calls.length : last + 1,
-    );
-    // The group may have further calls, which wait for an upgrade and were left out of the batch.
-    const isComplete = answered.length >= (group.batch?.calls.length ?? 0);
+    const answeredCount = isRefusal(results[last]) ? group.calls.length : last + 1;
+    const answered = group.calls.splice(0, answeredCount);
+    const isComplete = group.calls.length === 0;
     let backlog: unknown;
     for (const [index, pending] of answered.entries()) {
       if (response.position) pending.onPosition?.(response.position);
@@ -479,11 +491,9 @@ export class Batcher {
     if (group.calls.length === 0) return this.#end(group, null);
     group.retries = new RetryState(true);
     group.retries.lastError = backlog;
-    if (!isComplete || backlog === undefined) return this.#enqueue(group);
-    this.#retry(
-      group,
-      getBackoffMs(group.backlogRetries++, firstBacklogDelayMs, maxBacklogDelayMs),
-    );
+    if (!isComplete) return this.#enter(group, "waiting");
+    const delayMs = getBackoffMs(group.backlogRetries++, firstBacklogDelayMs, maxBacklogDelayMs);
+    this.#retry(group, delayMs);
   }
 
   #timeOut(group: Group): void {
@@ -512,16 +522,15 @@ export class Batcher {
 
   /** Rejects the calls that are left with `error`. */
   #end(group: Group, error: unknown): void {
-    this.#dequeue(group);
     if (!this.#groups.delete(group)) return;
     this.#work.end();
     this.#pendingCalls -= group.count;
     this.#pendingBytes -= group.bytes;
     group.timer.cancel();
-    // Only the oldest background group may be sent. If it ends between two attempts, it is not in
-    // `#sending`, so `#stopSending` would not start the next one.
+    // Only the oldest background group may be sent. If it ends between two attempts, it is not
+    // `sending`, so `#enter` would not start the next one.
     if (this.#kind === "background") this.#scheduler.nextTurn(() => this.#sendWaiting());
-    this.#stopSending(group);
+    this.#enter(group, "ended");
     for (const { reject, stopListening } of group.calls) {
       stopListening?.();
       reject(error);
