@@ -3,7 +3,7 @@ import type { NodeId } from "@octopii/interfaces";
 import { toCallerError } from "../../protocol/error-mapping.ts";
 import { type HoldRequest, type HoldState, holdMethod } from "../../protocol/file-methods.ts";
 import { CoreError, isCoreError } from "../../types/errors.ts";
-import { holdPollMs } from "../keeper/file-keeper.ts";
+import { holdPollMs } from "../keeper/file-fetcher.ts";
 import type { FileParts, PutLimits } from "./file-parts.ts";
 import type { PutQueue } from "./put-queue.ts";
 import { maxWindowBytes, type Turn } from "./put-window.ts";
@@ -123,7 +123,7 @@ async function poll(parts: FileParts, put: Collection, member: NodeId): Promise<
       // A member with a lower `maxEntryBytes` may refuse the content, but can fetch the file.
       hasContent = content !== undefined && !isCoreError(copy.error, "OCTOPII_TOO_LARGE");
       put.wake();
-      await sleep(scheduler, holdPollMs / 4, files.closed);
+      await sleep(scheduler, holdPollMs / 4, files.local.closed);
     }
     put.unansweredCount -= awaitsContent;
     put.wake();
@@ -137,7 +137,7 @@ async function hold(
   member: NodeId,
   request: HoldRequest,
 ): Promise<HoldState> {
-  if (member === config.id) return files.hold(request);
+  if (member === config.id) return files.fetcher.hold(request);
   const bytes = request.bytes?.length ?? 0;
   const before = unansweredBytes.get(member) ?? 0;
   // The majority sets the pace, so the requests to a slower member would pile up in memory.

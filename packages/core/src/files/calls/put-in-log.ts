@@ -32,7 +32,7 @@ export async function putInLog(
   state: RetryState,
   commit: (entry: FileEntry, state: RetryState) => Promise<FileResult>,
 ): Promise<FileResult | null> {
-  const claim = files.copies.space.claim();
+  const claim = files.local.copies.space.claim();
   try {
     // The entry and the copy each take the file's size.
     await claim.ensure(2 * measureEntry(file.name, file.size));

@@ -87,7 +87,7 @@ export function serveFiles(node: FileParts): FileBackend {
     (requests, { signal }) =>
       respond(requests, (ids) => keeper.sender.send(keeper.packFetcher.readPacks(ids), signal)),
   );
-  router.handle(holdMethod, (request) => keeper.hold(request).catch(throwRpcError));
+  router.handle(holdMethod, (request) => keeper.fetcher.hold(request).catch(throwRpcError));
   router.handle(holdsAllMethod, (index) => keeper.holdsAll(config.id, index, { timeoutMs: 0 }));
   router.handle(
     missingFilesMethod,

@@ -1,4 +1,4 @@
-import { getErrorCode, getErrorMessage, linkSignals, sleep } from "@octopii/common";
+import { copyBytes, getErrorCode, getErrorMessage, linkSignals, sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import type { StreamMethod } from "@octopii/rpc";
@@ -8,10 +8,10 @@ import type { FileContent } from "../../protocol/file-entry.ts";
 import { type CopyRequest, copyMethod, type WantedFile } from "../../protocol/file-methods.ts";
 import { CoreError, isCoreError } from "../../types/errors.ts";
 import { blockBytes, pieceBytes } from "../disk/blocks.ts";
-import type { CopyStore } from "../disk/copy-store.ts";
 import type { FilesHost } from "../files-host.ts";
-import type { CopyCleaner } from "./copy-cleaner.ts";
 import { FileCache } from "./file-cache.ts";
+import type { LocalCopies } from "./local-copies.ts";
+import type { LoggedFiles } from "./logged-files.ts";
 
 interface ReadOptions {
   readonly start?: number;
@@ -24,15 +24,7 @@ interface ReadOptions {
   readonly isBulk?: boolean;
 }
 
-interface CopyReaderOwner {
-  readonly copies: CopyStore;
-  readonly cleaner: CopyCleaner;
-  /** Aborts when the node closes. */
-  readonly closed: AbortSignal;
-  load(): Promise<void>;
-  readSmall(file: FileContent): Promise<Uint8Array | undefined>;
-  onDamage(id: string, error: unknown): void;
-}
+type Local = Pick<LocalCopies, "copies" | "packs" | "cleaner" | "closed" | "load" | "onDamage">;
 
 /**
  * The pieces in a read's first chunks, and in those after its caller has consumed a block within
@@ -59,12 +51,14 @@ export class CopyReader {
   /** Only downloads use it. The scrub, the backup and other members must find a damaged copy. */
   readonly cache: FileCache;
   readonly #host: FilesHost;
-  readonly #owner: CopyReaderOwner;
+  readonly #local: Local;
+  readonly #logged: Pick<LoggedFiles, "read">;
   readonly #limits: ReturnType<typeof resolveShippingLaneOptions>;
 
-  constructor(host: FilesHost, owner: CopyReaderOwner) {
+  constructor(host: FilesHost, local: Local, logged: Pick<LoggedFiles, "read">) {
     this.#host = host;
-    this.#owner = owner;
+    this.#local = local;
+    this.#logged = logged;
     this.cache = new FileCache(host.group.stateMachine.files);
     this.#limits = resolveShippingLaneOptions(host.config.shippingLane);
   }
@@ -78,7 +72,7 @@ export class CopyReader {
   async *read(file: WantedFile & { readonly name?: string }, options: ReadOptions = {}): Bytes {
     const { id, size, checksum, node } = file;
     const { config, group, scheduler } = this.#host;
-    const { cleaner, closed } = this.#owner;
+    const { cleaner, closed } = this.#local;
     const { end = size, signal, isBulk = true } = options;
     const ownId = config.id;
     /** The members that have failed at the current offset. */
@@ -132,9 +126,9 @@ export class CopyReader {
    */
   async *readOwn({ start, end, isBulk, ...file }: CopyRequest): Bytes {
     const { clock } = this.#host;
-    const { copies, cleaner, closed } = this.#owner;
-    await this.#owner.load();
-    const small = copies.has(file.id) ? undefined : await this.#owner.readSmall(file);
+    const { copies, cleaner, closed } = this.#local;
+    await this.#local.load();
+    const small = copies.has(file.id) ? undefined : await this.#readSmall(file);
     if (small !== undefined) return yield* start < end ? [small.subarray(start, end)] : [];
     if (!copies.has(file.id)) throw new CoreError("OCTOPII_CORE_FILE_LOST", "It has no copy.");
     const unpin = cleaner.pin(file.id);
@@ -159,17 +153,40 @@ export class CopyReader {
       // A process without free file descriptors says nothing about the copy.
       if (["EMFILE", "ENFILE"].includes(getErrorCode(cause) as string))
         throw new CoreError("OCTOPII_UNAVAILABLE", "It has too many open files.", { cause });
-      this.#owner.onDamage(file.id, cause);
+      this.#local.onDamage(file.id, cause);
       throw new CoreError("OCTOPII_CORE_FILE_LOST", "Its copy is damaged.");
     } finally {
       unpin();
     }
   }
 
+  /**
+   * Reads a small file that has no copy of its own from its pack, or else from its log entry. The
+   * caller owns the result.
+   * @returns Undefined if this node has neither.
+   * @throws {CoreError} `FILE_LOST` if the pack is damaged, or `UNAVAILABLE`.
+   */
+  async #readSmall(file: FileContent): Promise<Uint8Array | undefined> {
+    const { packs } = this.#local;
+    const { id } = file;
+    try {
+      const logged = packs.has(id) ? undefined : await this.#logged.read(file);
+      if (logged !== undefined) return copyBytes(logged);
+      // The file may have been saved, and the log compacted, during that read.
+      return packs.has(id) ? await packs.read(file) : undefined;
+    } catch (cause) {
+      // A process without free file descriptors says nothing about the pack.
+      if (!packs.has(id) || ["EMFILE", "ENFILE"].includes(getErrorCode(cause) as string))
+        throw new CoreError("OCTOPII_UNAVAILABLE", "It cannot read its disk now.", { cause });
+      this.#local.onDamage(id, cause);
+      throw new CoreError("OCTOPII_CORE_FILE_LOST", "Its copy is damaged.");
+    }
+  }
+
   /** Reads every copy slowly, so that damage is repaired while other members' copies are good. */
   async scrub(): Promise<void> {
     const { clock, scheduler, group } = this.#host;
-    const { closed } = this.#owner;
+    const { closed } = this.#local;
     const catalog = group.stateMachine.files;
     await sleep(scheduler, firstPassMs, closed);
     while (!closed.aborted) {

@@ -3,9 +3,8 @@ import type { NodeId } from "@octopii/interfaces";
 import type { Entry, Index } from "@octopii/raft";
 import { decodeEnvelope } from "../../protocol/envelope.ts";
 import { type FileContent, getStageIndex, maxLoggedBytes } from "../../protocol/file-entry.ts";
-import type { AttemptLimits } from "../../protocol/retry.ts";
-import type { CopyStore } from "../disk/copy-store.ts";
 import type { FilesHost } from "../files-host.ts";
+import type { LocalCopies } from "./local-copies.ts";
 import type { Packer, Urgency } from "./packer.ts";
 
 /** The entries that a snapshot reads from the log, and saves, at once. */
@@ -15,14 +14,7 @@ const recordBytes = 200;
 
 type LoggedFile = FileContent & { readonly bytes: Uint8Array };
 
-interface LoggedFilesOwner {
-  readonly copies: CopyStore;
-  readonly packer: Packer;
-  load(): Promise<void>;
-  hasCopy(id: string): boolean;
-  holdsAll(member: NodeId, index: Index, limits: AttemptLimits): Promise<boolean>;
-  onDamage(id: string, error: unknown): void;
-}
+type Local = Pick<LocalCopies, "copies" | "load" | "hasCopy" | "holdsAll" | "onDamage">;
 
 /**
  * The small files whose content is in this node's log. A put is acknowledged when its entry
@@ -36,19 +28,21 @@ export class LoggedFiles {
   /** The files that were saved before their entries were applied. Those may not have committed. */
   readonly unconfirmed: Set<string> = new Set();
   readonly #host: FilesHost;
-  readonly #owner: LoggedFilesOwner;
+  readonly #local: Local;
+  readonly #packer: Pick<Packer, "add" | "peek">;
 
-  constructor(host: FilesHost, owner: LoggedFilesOwner) {
+  constructor(host: FilesHost, local: Local, packer: Pick<Packer, "add" | "peek">) {
     this.#host = host;
-    this.#owner = owner;
+    this.#local = local;
+    this.#packer = packer;
     const catalog = host.group.stateMachine.files;
-    owner.copies.space.getOwedBytes = () => catalog.unsaved.bytes + catalog.count * recordBytes;
+    local.copies.space.getOwedBytes = () => catalog.unsaved.bytes + catalog.count * recordBytes;
     host.group.snapshotGate.attach((index) => this.secure(index));
   }
 
   /** Returns the content of a file if the log still has it. The caller must not keep it. */
   async read({ id, size }: FileContent): Promise<Uint8Array | undefined> {
-    const queued = this.#owner.packer.peek(id);
+    const queued = this.#packer.peek(id);
     if (queued !== undefined || size > maxLoggedBytes) return queued;
     const index = getStageIndex(id);
     const { compactedIndex, lastIndex } = this.#host.group.raft.status();
@@ -76,20 +70,20 @@ export class LoggedFiles {
   }
 
   async #saveAll(index: Index, urgency: Urgency): Promise<void> {
-    const owner = this.#owner;
+    const local = this.#local;
     const { raft, stateMachine } = this.#host.group;
     const { appliedIndex, compactedIndex, durableIndex } = raft.status();
     const applied = [...stateMachine.files.unsaved.values()].filter(
       ({ id }) => getStageIndex(id) <= index,
     );
     const save = async (file: FileContent & { readonly bytes?: Uint8Array }): Promise<void> => {
-      await owner.load();
-      if (owner.hasCopy(file.id)) return;
+      await local.load();
+      if (local.hasCopy(file.id)) return;
       const bytes = file.bytes ?? (await this.read(file));
-      if (owner.hasCopy(file.id)) return;
+      if (local.hasCopy(file.id)) return;
       // A snapshot is also the remedy for a corrupt entry, so that one must not block it.
-      if (bytes === undefined) owner.onDamage(file.id, new Error("Its log entry is corrupt."));
-      else await owner.packer.add(file, bytes, urgency);
+      if (bytes === undefined) local.onDamage(file.id, new Error("Its log entry is corrupt."));
+      else await this.#packer.add(file, bytes, urgency);
     };
     const saveEach = async (files: readonly FileContent[]): Promise<void> => {
       const saves = files.map(save);
@@ -113,7 +107,7 @@ export class LoggedFiles {
     const { config, group } = this.#host;
     const { voters } = group.raft.status().configuration;
     const limits = { timeoutMs: config.electionTimeoutMs };
-    const holds = async (id: NodeId) => id !== config.id && this.#owner.holdsAll(id, index, limits);
+    const holds = async (id: NodeId) => id !== config.id && this.#local.holdsAll(id, index, limits);
     const answers = await Promise.all(voters.map((id) => holds(id).catch(() => false)));
     return 2 * answers.filter(Boolean).length > voters.length;
   }

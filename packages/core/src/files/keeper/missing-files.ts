@@ -14,6 +14,8 @@ export class MissingFiles {
   /** The missing files that no member could deliver, although all responded. */
   readonly lost: Set<string> = new Set();
   bytes = 0;
+  /** The current round of the repair. */
+  round = 0;
   readonly #byId = new Map<string, MissingFile>();
 
   get size(): number {

@@ -1,12 +1,14 @@
 import { ChunkReader, concatBytes } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
-import { type FileRecord, getStageIndex } from "../../protocol/file-entry.ts";
+import { getStageIndex } from "../../protocol/file-entry.ts";
 import { type PackList, packsMethod } from "../../protocol/file-methods.ts";
 import { minPackMembers, type PackMember } from "../disk/pack-store.ts";
-import { type FileStores, readSmallFiles } from "../disk/read-small-files.ts";
+import { readSmallFiles } from "../disk/read-small-files.ts";
 import type { FilesHost } from "../files-host.ts";
 import type { CopyReader } from "./copy-reader.ts";
+import type { FileFetcher } from "./file-fetcher.ts";
+import type { LocalCopies } from "./local-copies.ts";
 import type { MissingFile, MissingFiles } from "./missing-files.ts";
 import type { Packer } from "./packer.ts";
 
@@ -20,13 +22,11 @@ const maxCheckedFiles = 8_192;
 const maxUnsavedBytes = 8 * 1024 * 1024;
 const queuedFileBytes = 1_024;
 
-interface PackFetcherOwner extends FileStores {
-  readonly packer: Packer;
-  readonly reader: CopyReader;
-  /** Aborts when the node closes. */
-  readonly closed: AbortSignal;
-  load(): Promise<void>;
-  mayPack(file: FileRecord): boolean;
+interface PackFetcherParts {
+  readonly local: Pick<LocalCopies, "copies" | "packs" | "missing" | "closed" | "load">;
+  readonly packer: Pick<Packer, "add">;
+  readonly reader: Pick<CopyReader, "stream">;
+  readonly fetcher: Pick<FileFetcher, "mayPack">;
 }
 
 /**
@@ -34,22 +34,22 @@ interface PackFetcherOwner extends FileStores {
  * its bytes. A snapshot lists the files by name, and a pack has them in the order of their puts. A
  * member therefore responds with whole packs, so that later requests do not need them again.
  *
- * This only saves work. The keeper fetches on its own each file that is still missing afterwards,
+ * This only saves work. The repairer fetches on its own each file that is still missing afterwards,
  * which also reports damage and losses. That covers a member whose release lacks `packsMethod`.
  */
 export class PackFetcher {
   readonly #host: FilesHost;
-  readonly #owner: PackFetcherOwner;
+  readonly #parts: PackFetcherParts;
   readonly #missing: MissingFiles;
   readonly #requested = new WeakSet<MissingFile>();
   /** The missing files that no search has reached yet. */
   #unchecked: Iterator<MissingFile, undefined> | null = null;
   #running: Promise<void> | null = null;
 
-  constructor(host: FilesHost, owner: PackFetcherOwner, missing: MissingFiles) {
+  constructor(host: FilesHost, parts: PackFetcherParts) {
     this.#host = host;
-    this.#owner = owner;
-    this.#missing = missing;
+    this.#parts = parts;
+    this.#missing = parts.local.missing;
   }
 
   /** Tries once to fetch a small file together with other missing ones. Never rejects. */
@@ -59,8 +59,8 @@ export class PackFetcher {
     const isWanted = (one: MissingFile): boolean =>
       !this.#requested.has(one) &&
       getStageIndex(one.file.id) <= compactedIndex &&
-      this.#owner.mayPack(one.file);
-    if (!this.#owner.mayPack(first.file)) return;
+      this.#parts.fetcher.mayPack(one.file);
+    if (!this.#parts.fetcher.mayPack(first.file)) return;
     while (this.#running !== null) await this.#running;
     if (!isWanted(first)) return;
     const wanted = new Set([first]);
@@ -82,13 +82,14 @@ export class PackFetcher {
   /** Handles `packsMethod`. */
   async *readPacks(ids: readonly string[]): AsyncGenerator<PackList | Uint8Array, void, void> {
     const catalog = this.#host.group.stateMachine.files;
-    await this.#owner.load();
-    const wanted = new Set([...ids, ...this.#owner.packs.listNeighbors(ids)]);
+    const { local } = this.#parts;
+    await local.load();
+    const wanted = new Set([...ids, ...local.packs.listNeighbors(ids)]);
     const files = wanted.values().flatMap((id) => {
       const file = catalog.get(id);
       return file === undefined ? [] : [file];
     });
-    for await (const members of readSmallFiles(this.#owner, files)) {
+    for await (const members of readSmallFiles(local, files)) {
       yield [members.map(({ id }) => id), members.map(({ bytes }) => bytes.length)];
       yield concatBytes(members.map(({ bytes }) => bytes));
     }
@@ -107,7 +108,8 @@ export class PackFetcher {
   }
 
   async #fetchFrom(member: NodeId, ids: readonly string[]): Promise<void> {
-    const { reader, closed } = this.#owner;
+    const { reader } = this.#parts;
+    const { closed } = this.#parts.local;
     const saves: { readonly bytes: number; readonly isSaved: Promise<boolean> }[] = [];
     let unsavedBytes = 0;
     try {
@@ -131,9 +133,10 @@ export class PackFetcher {
    * it does on a full disk.
    */
   async #save(members: readonly PackMember[]): Promise<boolean> {
+    const { fetcher, packer } = this.#parts;
     const saves = members.flatMap(({ id, bytes }) => {
       const file = this.#missing.get(id)?.file;
-      return file && this.#owner.mayPack(file) ? this.#owner.packer.add(file, bytes, "later") : [];
+      return file && fetcher.mayPack(file) ? packer.add(file, bytes, "later") : [];
     });
     const results = await Promise.allSettled(saves);
     return results.length === 0 || results.some(({ status }) => status === "fulfilled");

@@ -2,16 +2,14 @@ import { hash } from "node:crypto";
 import { copyBytes } from "@octopii/common";
 import type { Random, Timer } from "@octopii/interfaces";
 import type { FileContent } from "../../protocol/file-entry.ts";
-import type { CopyStore } from "../disk/copy-store.ts";
 import {
   maxPackBytes,
   maxPackMembers,
   minPackMembers,
   type PackMember,
-  type PackStore,
 } from "../disk/pack-store.ts";
 import type { FilesHost } from "../files-host.ts";
-import type { CopyCleaner } from "./copy-cleaner.ts";
+import type { LocalCopies } from "./local-copies.ts";
 
 /** No put waits for a copy of a file that is in the log, so its pack may wait to fill up. */
 const lingerMs = 50;
@@ -35,18 +33,12 @@ interface Queued extends PackMember, FileContent {
   readonly done: PromiseWithResolvers<void>;
 }
 
-interface PackerOwner {
-  readonly copies: CopyStore;
-  readonly packs: PackStore;
-  readonly cleaner: CopyCleaner;
-  track(work: () => Promise<void>): Promise<void>;
-  onStored(id: string): void;
-}
+type Local = Pick<LocalCopies, "copies" | "packs" | "cleaner" | "track" | "onStored">;
 
 /** Collects small files, and writes them as packs. Needs cluster version 3. */
 export class Packer {
   readonly #host: FilesHost;
-  readonly #owner: PackerOwner;
+  readonly #local: Local;
   /** Includes the files of the running writes. */
   readonly #queue = new Map<string, Queued>();
   #queuedBytes = 0;
@@ -58,9 +50,9 @@ export class Packer {
   #writeCount = 0;
   #isUrgent = false;
 
-  constructor(host: FilesHost, owner: PackerOwner) {
+  constructor(host: FilesHost, local: Local) {
     this.#host = host;
-    this.#owner = owner;
+    this.#local = local;
   }
 
   /** True while the disk is far behind. Further files should then wait in the log. */
@@ -128,7 +120,7 @@ export class Packer {
     this.#waitingBytes -= bytes;
     this.#isUrgent &&= this.#waiting.size > 0;
     try {
-      await this.#owner.track(() => this.#write(batch, bytes));
+      await this.#local.track(() => this.#write(batch, bytes));
       for (const { done } of batch) done.resolve();
     } catch (error) {
       for (const { done } of batch) done.reject(error);
@@ -140,32 +132,32 @@ export class Packer {
   }
 
   async #write(batch: readonly Queued[], bytes: number): Promise<void> {
-    const owner = this.#owner;
+    const local = this.#local;
     const { group, random } = this.#host;
     const catalog = group.stateMachine.files;
     // A backup may need a deleted file after the log has dropped its entry.
-    const isRetained = owner.cleaner.isRetained(catalog.index);
+    const isRetained = local.cleaner.isRetained(catalog.index);
     const files = batch.filter(({ id }) => isRetained || !catalog.isGone(id));
     const isForced = files.some((file) => file.isForced);
     const isOwed = files.some(({ id }) => catalog.unsaved.has(id));
     if (files.length < minPackMembers && !isForced) {
       for (const file of files) {
-        await owner.copies.write(file, [file.bytes], { isOwed });
-        owner.onStored(file.id);
+        await local.copies.write(file, [file.bytes], { isOwed });
+        local.onStored(file.id);
       }
       return;
     }
     this.#random ??= random.fork("packs");
-    const claim = owner.copies.space.claim(isOwed);
+    const claim = local.copies.space.claim(isOwed);
     try {
       // The space is measured in this folder.
-      await owner.copies.folders.make(owner.copies.root);
+      await local.copies.folders.make(local.copies.root);
       if (!isForced) await claim.ensure(bytes);
-      await owner.packs.write(`${files[0]?.id}-${this.#random.uint32().toString(16)}`, files);
+      await local.packs.write(`${files[0]?.id}-${this.#random.uint32().toString(16)}`, files);
       claim.spend(bytes);
     } finally {
       claim.release();
     }
-    for (const { id } of files) owner.onStored(id);
+    for (const { id } of files) local.onStored(id);
   }
 }

@@ -123,7 +123,7 @@ export class NodeBackups {
         const running = this.#life.expectReady();
         // The snapshot's files may be deleted while the backup is read, so keep their copies.
         const { appliedIndex } = running.group.raft.status();
-        releaseFiles = running.files.cleaner.retain(() => appliedIndex);
+        releaseFiles = running.files.local.cleaner.retain(() => appliedIndex);
         const { info, chunks, first, files } = await this.#holdCopies(running, async () => {
           const backup = await this.#open(running, time, hasFiles, signal);
           // A temporary snapshot may be removed as soon as this callback returns. Read the first
@@ -181,7 +181,7 @@ export class NodeBackups {
     }
     const lost: string[] = [];
     let { bytes } = info;
-    const readSmall = readSmallFiles.bind(null, running.files);
+    const readSmall = readSmallFiles.bind(null, running.files.local);
     for await (const chunk of encodeFiles(files, read, lost, readSmall)) {
       this.#life.expectReady();
       bytes += chunk.length;

@@ -12,7 +12,7 @@ const maxCheckIntervalMs = 60 * 60 * 1000;
 
 interface PurgeParts extends NodeParts {
   /** If present, a purge also waits for the removal of deleted files. */
-  readonly files?: Pick<FileKeeper, "findDeletedContent" | "load">;
+  readonly files?: Pick<FileKeeper, "local" | "purger">;
 }
 
 /**
@@ -85,8 +85,8 @@ async function purgeLog(
     // Release the entries up to `index`, which Raft may still be retaining for the backup.
     raft.retainLog(index);
   }
-  if (group.stateMachine.files.index > 0) await node.files?.load();
-  const findObstacle = node.files?.findDeletedContent(index) ?? (() => null);
+  if (group.stateMachine.files.index > 0) await node.files?.local.load();
+  const findObstacle = node.files?.purger.findDeletedContent(index) ?? (() => null);
   await waitUntil(
     () => findObstacle() === null,
     () => `${findObstacle()}`,
