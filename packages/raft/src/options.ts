@@ -52,7 +52,7 @@ export interface RaftOptions {
    * cause back-pressure this way. The default grows to `maxEntryBytes` if that is more.
    */
   readonly maxUncommittedBytes?: number;
-  /** The maximum data bytes in one entry. */
+  /** The maximum data bytes in one entry. Raise it on every member before one exceeds 64 MiB. */
   readonly maxEntryBytes?: number;
   /**
    * The size of the cache of recent entries, counting 256 bytes of overhead each. Entries that are

@@ -13,8 +13,7 @@ async function setUp() {
   const directory = fs.mkdtempSync(`${tmpdir()}/octopii-publish-`);
   onTestFinished(() => fs.rmSync(directory, { recursive: true, maxRetries: 5 }));
   const at = (path: string): string => `${directory}/${path}`;
-  const guide = fs.readFileSync(resolve("../../../docs/parts/shipping-lane.md"), "utf8");
-  const code = /\/\/ publish\.ts\n(.*?)```/s.exec(guide)?.[1] ?? "";
+  const code = fs.readFileSync(resolve("../../../examples/shipping-lane/src/publish.ts"), "utf8");
   fs.writeFileSync(
     at("publish.mts"),
     code.replace("@octopii/shipping-lane", resolve("../src/index.ts").href),

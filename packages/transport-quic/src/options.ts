@@ -15,7 +15,8 @@ export interface QuicTransportOptions extends TlsTransportOptions {
   /**
    * The largest UDP payload to send, from 1,200 to 16,383. A connection falls back to 1,200 while
    * its path drops larger datagrams. Default: null, which uses the link's MTU for a peer in a local
-   * subnet on Linux, and 1,200 otherwise.
+   * subnet on Linux, and 1,200 otherwise. Larger datagrams cost less CPU time. The best value is
+   * the path's MTU minus 28, or minus 48 for IPv6.
    */
   readonly udpPayloadBytes?: number | null;
   /**

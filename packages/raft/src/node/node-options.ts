@@ -64,6 +64,10 @@ export interface RaftNodeOptions extends RaftOptions {
   /**
    * The rate limit for writing a snapshot and for sending it to each follower, so that it does not
    * starve the log. Default 256 MiB; 0 for no limit.
+   *
+   * A server also slows a transfer when round trips grow by over 25 ms, so that heartbeats do not
+   * queue behind it. On a link whose latency varies that much anyway, a new member catches up
+   * slowly.
    */
   readonly snapshotBytesPerSecond?: number;
   /**

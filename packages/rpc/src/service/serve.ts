@@ -26,7 +26,8 @@ export interface ServiceServer {
   stats(): RpcStats;
   /**
    * Stops listening, waits until running calls and streams have their responses, then closes the
-   * transport. Streams with `cancelOnClose` end at once. Idempotent.
+   * transport. Streams with `cancelOnClose` end at once. Idempotent. On TCP, but not on QUIC, a
+   * successor can listen on the same port meanwhile.
    */
   close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

@@ -20,7 +20,8 @@ const help = `
 Waiters get the lock in order of arrival. The command receives the fencing token
 in OCTOPII_FENCING_TOKEN. Signals are forwarded to its process group, and Ctrl-Z
 is ignored. If the lock may be lost or this process is killed, the group
-receives SIGTERM, and SIGKILL after --kill-after.
+receives SIGTERM, and SIGKILL after --kill-after. The command has no controlling
+terminal, so it cannot prompt for a password.
 
 Only the fencing token guarantees exclusion: the next owner may start before a
 paused or slow command has exited.
