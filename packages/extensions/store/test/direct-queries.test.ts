@@ -86,54 +86,61 @@ it.each([
   await run(result);
 });
 
-it("shares no object between the caller, the handler and the stored rows", async () => {
-  const { run, node, hooks } = await start();
-  await run(node.commands.put());
-  mutate((await run(node.queries.row())) as Value);
-  mutate(await run(node.queries.constant()));
-  mutate(await run(node.queries.rejectConstant().catch(({ data }) => data)));
-  const input = createValue();
-  await run(node.queries.mutateInput(input));
-  for (const value of [await run(node.queries.row()), hooks.constant, input])
-    expect(value).toEqual(createValue());
-});
+// With three voters, a query waits in a batch for its read index.
+it.each([1, 3])(
+  "with %i voters, shares no object between caller, handler and rows",
+  async (size) => {
+    const { run, node, hooks } = await start(size);
+    await run(node.commands.put());
+    mutate((await run(node.queries.row())) as Value);
+    mutate(await run(node.queries.constant()));
+    mutate(await run(node.queries.rejectConstant().catch(({ data }) => data)));
+    const input = createValue();
+    await run(node.queries.mutateInput(input));
+    for (const value of [await run(node.queries.row()), hooks.constant, input])
+      expect(value).toEqual(createValue());
+  },
+);
 
-it("gives odd calls the same outcome on a node and on a client", async () => {
-  const { run, world, node } = await start();
-  const client = connect<Oddities>(
-    { addresses: [getAddress(1)], maxEntryBytes },
-    getSystem(world.process("client", { identity: asClient() })),
-  );
-  const compare = async (label: string, call: (store: Store<Oddities>) => Promise<unknown>) => {
-    const settle = (store: Store<Oddities>) =>
-      call(store).then(
-        (value) => ({ value }),
-        ({ name, code, message, outcome, data }) => ({ name, code, message, outcome, data }),
-      );
-    expect.soft(await run(settle(node)), label).toStrictEqual(await run(settle(client)));
-  };
-  for (const [name, value] of Object.entries(oddValues)) {
-    await compare(`input ${name}`, ({ queries }) => queries.echo(value));
-    await compare(`result ${name}`, ({ queries }) => queries.odd(name));
-    await compare(`rejection ${name}`, ({ queries }) => queries.rejectOdd(name));
-  }
-  await compare("schema", ({ queries }) => queries.length(1 as never));
-  await compare("throw", ({ queries }) => queries.crash());
-  await compare("name", (store) => Reflect.get(store.startCausalSession().queries, "missing")());
-  await compare("option", ({ queries }) => queries.row(undefined, { limit: 1 } as never));
-  await compare("no time", ({ queries }) => queries.row(undefined, { timeoutMs: 0 }));
-  await compare("aborted", ({ queries }) =>
-    queries.row(undefined, { signal: AbortSignal.abort() }),
-  );
-  await compare("aborted in the same tick", ({ queries }) => {
-    const controller = new AbortController();
-    const result = queries.row(undefined, { signal: controller.signal });
-    controller.abort();
-    return result;
-  });
-  await run(Promise.all([client.close(), node.close()]));
-  await compare("closed", ({ queries }) => queries.row(undefined, { consistency: "stale" }));
-});
+it.each([1, 3])(
+  "with %i voters, gives odd calls one outcome on a node and a client",
+  async (size) => {
+    const { run, world, node } = await start(size);
+    const client = connect<Oddities>(
+      { addresses: [getAddress(node.cluster.id)], maxEntryBytes },
+      getSystem(world.process("client", { identity: asClient() })),
+    );
+    const compare = async (label: string, call: (store: Store<Oddities>) => Promise<unknown>) => {
+      const settle = (store: Store<Oddities>) =>
+        call(store).then(
+          (value) => ({ value }),
+          ({ name, code, message, outcome, data }) => ({ name, code, message, outcome, data }),
+        );
+      expect.soft(await run(settle(node)), label).toStrictEqual(await run(settle(client)));
+    };
+    for (const [name, value] of Object.entries(oddValues)) {
+      await compare(`input ${name}`, ({ queries }) => queries.echo(value));
+      await compare(`result ${name}`, ({ queries }) => queries.odd(name));
+      await compare(`rejection ${name}`, ({ queries }) => queries.rejectOdd(name));
+    }
+    await compare("schema", ({ queries }) => queries.length(1 as never));
+    await compare("throw", ({ queries }) => queries.crash());
+    await compare("name", (store) => Reflect.get(store.startCausalSession().queries, "missing")());
+    await compare("option", ({ queries }) => queries.row(undefined, { limit: 1 } as never));
+    await compare("no time", ({ queries }) => queries.row(undefined, { timeoutMs: 0 }));
+    await compare("aborted", ({ queries }) =>
+      queries.row(undefined, { signal: AbortSignal.abort() }),
+    );
+    await compare("aborted in the same tick", ({ queries }) => {
+      const controller = new AbortController();
+      const result = queries.row(undefined, { signal: controller.signal });
+      controller.abort();
+      return result;
+    });
+    await run(Promise.all([client.close(), node.close()]));
+    await compare("closed", ({ queries }) => queries.row(undefined, { consistency: "stale" }));
+  },
+);
 
 /** Gives up instead of hanging the test if the reads starve the command. */
 async function readUntilWritten({ commands, queries }: Store<Oddities>): Promise<boolean> {

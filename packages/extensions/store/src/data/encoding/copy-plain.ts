@@ -14,11 +14,25 @@ export const notPlain: unique symbol = Symbol("notPlain");
  * {@link notPlain} if the value has a rare type, or if its CBOR may be longer than `maxBytes`.
  */
 export function copyPlain(value: unknown, maxBytes: number): unknown {
+  const copied = copyAndMeasure(value, maxBytes);
+  return copied === undefined ? notPlain : copied.copy;
+}
+
+/** A copy of a value, and an upper bound of the size of its CBOR. */
+export interface Copied {
+  readonly copy: unknown;
+  readonly bytes: number;
+}
+
+/** Like {@link copyPlain}, but returns undefined for a value that only the codec can judge. */
+export function copyAndMeasure(value: unknown, maxBytes: number): Copied | undefined {
+  // Each item takes at least one byte, so this also keeps the limit on items.
+  const limit = Math.min(maxBytes, valueLimits.maxItems);
+  const left = { bytes: limit };
   try {
-    // Each item takes at least one byte, so this also keeps the limit on items.
-    return copy(value, 0, { bytes: Math.min(maxBytes, valueLimits.maxItems) });
+    return { copy: copy(value, 0, left), bytes: limit - left.bytes };
   } catch {
-    return notPlain;
+    return undefined;
   }
 }
 

@@ -1,3 +1,4 @@
+import type { Copied } from "../../data/encoding/copy-plain.ts";
 import { decodeValue, encodeInput, encodeValue } from "../../data/encoding/values.ts";
 import { createTooLargeError, type StoreError } from "../../definition/errors.ts";
 import { reservedFlow } from "../executor/transaction.ts";
@@ -20,8 +21,11 @@ export type Call = readonly [
 /** A call's encoded error. */
 export type Failure = readonly [error: Uint8Array];
 
-/** The value that a call returned, or its error. */
-export type Result = Packed | Failure;
+/**
+ * The value that a call returned, or its error. Only a query whose caller is in the same process
+ * may get a copy instead of CBOR.
+ */
+export type Result = Packed | Copied | Failure;
 
 /** The calls that one caller made in one event-loop turn. */
 export interface Batch {
@@ -127,8 +131,10 @@ export const createResultSizeError = (query: string, bytes: number, maxBytes: nu
     `The result of ${query} is ${bytes} bytes, which exceeds maxEntryBytes (${maxBytes}). Read it in pages.`,
   );
 
-export const unpack = (packed: Packed): unknown =>
-  packed instanceof Uint8Array ? decodeValue(packed) : packed;
+export function unpack(packed: Packed | Copied): unknown {
+  if (packed instanceof Uint8Array) return decodeValue(packed);
+  return typeof packed === "object" && packed !== null ? packed.copy : packed;
+}
 
 /** Whether a call is one of a worker, or of a job that it runs. */
 export const isJobCall = ([name, , , lease]: Call): boolean =>
@@ -152,9 +158,10 @@ export const getCallSize = (call: Call): number =>
 
 /** Returns an upper bound of the encoded size. */
 export function getSize(result: Result): number {
-  const bytes = isFailure(result) ? result[0] : result;
+  const value = isFailure(result) ? result[0] : result;
   // A CBOR number, or the header of a byte string, takes at most 9 bytes.
-  return 9 + (bytes instanceof Uint8Array ? bytes.length : 0);
+  if (value instanceof Uint8Array) return 9 + value.length;
+  return 9 + (typeof value === "object" && value !== null ? value.bytes : 0);
 }
 
 export const getResponseSize = ({ results }: BatchResponse): number =>

@@ -24,7 +24,8 @@ export function encodeMessage(header: unknown, values: readonly Result[]): Uint8
     if (typeof value === "number")
       at = buffer.writeDoubleBE(value, buffer.writeUInt8(numberTag, at));
     else if (typeof value === "object" && value !== null) {
-      const bytes = isFailure(value) ? value[0] : value;
+      // A response to another process has no copied result.
+      const bytes = isFailure(value) ? value[0] : (value as Uint8Array);
       buffer[at] = isFailure(value) ? errorTag : bytesTag;
       at = buffer.writeUInt32BE(bytes.length, at + 1);
       buffer.set(bytes, at);

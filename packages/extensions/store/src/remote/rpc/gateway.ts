@@ -3,6 +3,7 @@ import { type Consistency, CoreError } from "@octopii/core";
 import { toRpcError } from "@octopii/core/client";
 import type { Outcome } from "@octopii/interfaces";
 import type { Method, RpcContext } from "@octopii/rpc";
+import { copyAndMeasure } from "../../data/encoding/copy-plain.ts";
 import { isStoreError } from "../../definition/errors.ts";
 import { Admission, type Waiter } from "../../execution/requests/admission.ts";
 import {
@@ -283,7 +284,7 @@ export class Gateway {
     const deadline = clock.now() + maxQueryRunMs;
     let bytes = getResponseSize({ time: 0, results });
     for (const call of calls.slice(results.length)) {
-      const result = this.#runQuery(run, call);
+      const result = this.#runQuery(run, call, context === undefined);
       bytes += getSize(result);
       if (results.length > 0 && bytes > executor.maxEntryBytes) break;
       results.push(result);
@@ -311,9 +312,12 @@ export class Gateway {
     this.#bulk.readers.add(reader);
   }
 
-  #runQuery(run: RunQuery, [name, input]: Call): Result {
+  #runQuery(run: RunQuery, [name, input]: Call, isLocal: boolean): Result {
+    const { maxEntryBytes } = this.#parts.executor;
     try {
-      return packResult(name, run(name, unpack(input)), this.#parts.executor.maxEntryBytes);
+      const result = run(name, unpack(input));
+      const copied = isLocal ? copyAndMeasure(result, maxEntryBytes / 2) : undefined;
+      return copied ?? packResult(name, result, maxEntryBytes);
     } catch (error) {
       // `UNAVAILABLE` means that this node's rows are damaged. As one query's result, the error
       // would be final. Fail the whole batch instead, which the caller retries.
