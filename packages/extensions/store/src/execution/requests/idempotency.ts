@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { encodeValue } from "../../data/encoding/values.ts";
 import { StoreError } from "../../definition/errors.ts";
 import type { ReadTransaction, Transaction } from "../executor/transaction.ts";
-import { type Call, type Result, unpack } from "./batch.ts";
+import type { Result } from "./batch.ts";
 
 /** How long a result stays stored under its idempotency key, in store time. */
 const keyRetentionMs = 24 * 60 * 60 * 1000;
@@ -17,8 +17,12 @@ const getExpiries = (tx: Transaction) => tx.table<true, [number, string]>(expiri
  * Returns the result stored under `key`, or calls `run` and stores its result.
  * @throws {StoreError} `IDEMPOTENCY_KEY_REUSED`, `NO_SPACE`, or the error of `run`. None is stored.
  */
-export function runWithKey(tx: Transaction, key: string, call: Call, run: () => Result): Result {
-  const fingerprint = getFingerprint(call);
+export function runWithKey(
+  tx: Transaction,
+  key: string,
+  fingerprint: string,
+  run: () => Result,
+): Result {
   const [expiresAt, storedFingerprint, storedResult] = getRecords(tx).get(key) ?? [];
   if (expiresAt !== undefined && expiresAt > tx.now) {
     if (storedFingerprint === fingerprint) return storedResult;
@@ -60,8 +64,9 @@ export function deleteExpiredKeys(tx: Transaction, limit: number): boolean {
   return cursor !== undefined;
 }
 
-function getFingerprint([name, input]: Call): string {
-  const encoded = encodeValue(sortProperties(unpack(input)));
+/** Identifies a command with its input, so that a key that is used for another one is refused. */
+export function getFingerprint(name: string, input: unknown): string {
+  const encoded = encodeValue(sortProperties(input));
   return createHash("sha256").update(`${name}\0`).update(encoded).digest("base64");
 }
 
@@ -70,6 +75,12 @@ function sortProperties(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sortProperties);
   if (typeof value !== "object" || value === null) return value;
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
-  const entries = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
-  return Object.fromEntries(entries.map(([name, one]) => [name, sortProperties(one)]));
+  let sorted: Record<string, unknown> = {};
+  for (const name of Object.keys(value).sort()) {
+    const field = sortProperties((value as Record<string, unknown>)[name]);
+    // Assigning an inherited name, such as `__proto__`, may not create a field.
+    if (name in Object.prototype) sorted = { ...sorted, [name]: field };
+    else sorted[name] = field;
+  }
+  return sorted;
 }

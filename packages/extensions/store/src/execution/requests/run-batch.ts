@@ -17,7 +17,7 @@ import {
   safeBatchBytes,
   unpack,
 } from "./batch.ts";
-import { runWithKey } from "./idempotency.ts";
+import { getFingerprint, runWithKey } from "./idempotency.ts";
 import { encodeError } from "./wire-error.ts";
 
 /** Runs the handler of a command in a transaction. */
@@ -241,10 +241,11 @@ function tryRunAll(tx: Transaction, calls: Call[], runAll: RunAll): Result[] | u
 }
 
 function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
-  const [name, input, key, lease] = call;
+  const [name, packed, key, lease] = call;
   tx.keptWrites = [];
   if (lease !== undefined) run(tx, checkLeaseCommand, lease);
-  const execute = () => pack(run(tx, name, unpack(input)), "The result");
+  const input = unpack(packed);
+  const execute = () => pack(run(tx, name, input), "The result");
   // `attempt` undoes the writes of a function that throws. `attemptIfSpace` also undoes them, and
   // throws `NO_SPACE`, if space is short and they grow the data beyond a small allowance.
   if (key === undefined) return tx.attemptIfSpace(execute);
@@ -260,7 +261,8 @@ function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
     }
   };
   // No check of the space here: `runWithKey` decides whether the key's own rows need one.
-  return tx.attempt(() => runWithKey(tx, key, call, executeOrReject));
+  const fingerprint = getFingerprint(name, input);
+  return tx.attempt(() => runWithKey(tx, key, fingerprint, executeOrReject));
 }
 
 /** Returns when the first record expires, or Infinity if there is none. */
