@@ -13,6 +13,16 @@ export const toRowSource = (rows: EngineReader): RowSource => ({
   catalog: decodeCatalog(rows.get(catalogKey)),
 });
 
+interface SortedWrites {
+  readonly prefix: string;
+  readonly tree: Tree<Write>;
+  /** The number of writes that the tree has received since its last scan. */
+  unscanned: number;
+}
+
+/** A tree is dropped after more writes without a scan than building a new one would visit. */
+const minUnscannedWrites = 1_000;
+
 /** The committed rows, with the leader's writes that have not been applied yet on top. */
 export class Overlay implements EngineReader, RowSource {
   skippedRows = 0;
@@ -21,9 +31,10 @@ export class Overlay implements EngineReader, RowSource {
   readonly #writes = new Map<string, Write>();
   /**
    * The pending writes of a table in key order, for range scans. A table gets its tree on its first
-   * scan, so that tables that are only accessed by key avoid the cost of sorting.
+   * scan, so that tables that are only accessed by key avoid the cost of sorting. One scan, such as
+   * that of a backfill, must not slow down all later writes, so an unused tree is dropped again.
    */
-  readonly #sortedWrites: { readonly prefix: string; readonly tree: Tree<Write> }[] = [];
+  #sortedWrites: SortedWrites[] = [];
 
   readonly #source: RowSource;
   #pendingCatalog: { readonly write: Write; readonly catalog: Catalog } | undefined;
@@ -106,7 +117,10 @@ export class Overlay implements EngineReader, RowSource {
   add(write: Write): Write | undefined {
     const hidden = this.#writes.get(write.key);
     this.#writes.set(write.key, write);
-    this.#findTree(write.key)?.set(write.key, write);
+    const sorted = this.#findSorted(write.key);
+    sorted?.tree.set(write.key, write);
+    if (sorted !== undefined && ++sorted.unscanned > minUnscannedWrites + this.#writes.size)
+      this.#sortedWrites = this.#sortedWrites.filter((other) => other !== sorted);
     return hidden;
   }
 
@@ -114,7 +128,7 @@ export class Overlay implements EngineReader, RowSource {
   remove(write: Write): void {
     if (this.#writes.get(write.key) !== write) return;
     this.#writes.delete(write.key);
-    this.#findTree(write.key)?.delete(write.key);
+    this.#findSorted(write.key)?.tree.delete(write.key);
   }
 
   clear(): void {
@@ -123,19 +137,22 @@ export class Overlay implements EngineReader, RowSource {
   }
 
   #scanWrites(from: string, to: string, reverse: boolean): Generator<[string, Write], void, void> {
-    return scanTree(this.#findTree(from) ?? this.#createTree(from), from, to, reverse);
+    const sorted = this.#findSorted(from) ?? this.#sort(from);
+    sorted.unscanned = 0;
+    return scanTree(sorted.tree, from, to, reverse);
   }
 
-  #findTree(key: string): Tree<Write> | undefined {
-    for (const { prefix, tree } of this.#sortedWrites) if (key.startsWith(prefix)) return tree;
+  #findSorted(key: string): SortedWrites | undefined {
+    for (const sorted of this.#sortedWrites) if (key.startsWith(sorted.prefix)) return sorted;
     return undefined;
   }
 
-  #createTree(rowKey: string): Tree<Write> {
+  #sort(rowKey: string): SortedWrites {
     const [prefix] = getPrefixRange(getTableName(rowKey));
     const tree = createTree<Write>();
     for (const [key, write] of this.#writes) if (key.startsWith(prefix)) tree.set(key, write);
-    this.#sortedWrites.push({ prefix, tree });
-    return tree;
+    const sorted = { prefix, tree, unscanned: 0 };
+    this.#sortedWrites.push(sorted);
+    return sorted;
   }
 }
