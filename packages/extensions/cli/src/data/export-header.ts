@@ -69,11 +69,6 @@ export function describeOmissions({ omitted }: ExportHeader): string {
 
 /** Formats a row without a line break. The result is safe in a terminal. */
 export function formatLine(table: string, { key, value, expiresAt, hasDefaultTtl }: Row): string {
-  return showValue({
-    table,
-    key,
-    value,
-    expiresAt: expiresAt ?? null,
-    ...(hasDefaultTtl && { hasDefaultTtl }),
-  });
+  const line = { table, key, value, expiresAt: expiresAt ?? null };
+  return showValue(hasDefaultTtl ? { ...line, hasDefaultTtl } : line);
 }

@@ -106,6 +106,17 @@ export function toJson(value: unknown): JsonValue {
   return toJsonFields(value);
 }
 
+/** Whether {@link toJson} would only copy a value. */
+function isJson(value: unknown): boolean {
+  if (typeof value === "string" || typeof value === "boolean" || value === null) return true;
+  if (typeof value === "number") return Number.isFinite(value) && !Object.is(value, -0);
+  // Unlike `every`, `findIndex` also visits the holes of an array.
+  if (Array.isArray(value)) return value.findIndex((item) => !isJson(item)) < 0;
+  if (!isRecord(value)) return false;
+  for (const name in value) if (name[0] === "$" || !isJson(value[name])) return false;
+  return true;
+}
+
 function toJsonFields(value: object): JsonValue {
   const fields = mapValues(value, toJson);
   return findTag(fields) === undefined ? fields : { $object: fields };
@@ -221,7 +232,7 @@ export function showKey(key: Key): string {
  * @param indent - Spaces for each level. Default: one line.
  */
 export function showValue(value: unknown, indent?: number): string {
-  const text = JSON.stringify(toJson(value), null, indent);
+  const text = JSON.stringify(isJson(value) ? value : toJson(value), null, indent);
   return indent === undefined ? escapeText(text) : text.split("\n").map(escapeText).join("\n");
 }
 

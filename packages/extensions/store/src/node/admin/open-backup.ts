@@ -9,7 +9,7 @@ import { memoryEngine } from "../../data/engine/memory-engine.ts";
 import { readSnapshot } from "../../data/machine/snapshot.ts";
 import { type Head, headKey } from "../../data/machine/store-machine.ts";
 import { toRowKey } from "../../data/tables/index-entries.ts";
-import type { BackupReader, RowPage, RowSelection, TableSize } from "../../definition/admin.ts";
+import type { BackupReader, RowPage, RowSelection } from "../../definition/admin.ts";
 import type { Key } from "../../definition/table.ts";
 import { type ReadTransaction, viewRows } from "../../execution/executor/transaction.ts";
 import { listManifests, manifestsTable } from "../../schema/manifest.ts";
@@ -47,7 +47,7 @@ export async function openBackup(
     describe: async () => backup.reader().describe([...backup.sizes.keys()], declared, definition),
     async measure(table, index) {
       const [from] = backup.reader().getRange(table, index);
-      return backup.sizes.get(getTableName(from)) ?? { rows: 0, bytes: 0 };
+      return { rows: 0, bytes: 0, ...backup.sizes.get(getTableName(from)) };
     },
     get: (table, key) => backup.get(table, key),
     page: (selection) => backup.page(selection),
@@ -66,7 +66,7 @@ const settingsTables = ["$head", "$settings", manifestsTable, structuresTable];
 /** Copies the few rows that a call needs into an engine, and reads them as a node would. */
 class Backup {
   /** The size of each table and index. The size of an index counts only its entries. */
-  readonly sizes = new Map<string, TableSize>();
+  readonly sizes = new Map<string, { rows: number; bytes: number }>();
   /** The head, the settings, the manifests and the structures, which every read can use. */
   readonly #settings: StoredRow[] = [];
   readonly #readRows: ReadRows;
@@ -87,8 +87,9 @@ class Backup {
         }
         // The keys of an index's entries start with "e". Its other rows track the build.
         if (table.startsWith(indexTablePrefix) && rowKey[table.length + 1] !== "e") continue;
-        const { rows = 0, bytes = 0 } = this.sizes.get(table) ?? {};
-        this.sizes.set(table, { rows: rows + 1, bytes: bytes + rowKey.length + stored.length });
+        const size = this.sizes.getOrInsert(table, { rows: 0, bytes: 0 });
+        size.rows++;
+        size.bytes += rowKey.length + stored.length;
       }
   }
 

@@ -11,8 +11,9 @@ export type RowExpiry = Pick<Row, "expiresAt" | "hasDefaultTtl">;
 
 /** Returns the expiry of a stored row as an operator sees it. */
 export function describeExpiry(view: RowAccess, table: string, stored: Uint8Array): RowExpiry {
-  const expiresAt = getRowExpiry(view, table, stored) - view.timeOffsetMs;
-  if (expiresAt === Infinity) return {};
+  const logTime = getRowExpiry(view, table, stored);
+  if (logTime === Infinity) return {};
+  const expiresAt = logTime - view.timeOffsetMs;
   return readExpiry(stored).writtenAt === undefined
     ? { expiresAt }
     : { expiresAt, hasDefaultTtl: true };
