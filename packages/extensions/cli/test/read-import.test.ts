@@ -15,10 +15,20 @@ async function read(text: string | Buffer, types = "", more?: Partial<RecordMapp
   const mapping = { table: "t", key: ["id"], types: types ? parseFieldTypes(types) : [], ...more };
   const input = { ...(await inspectFile(path, path)), name: "input", mapping };
   const rows: unknown[] = [];
-  for await (const { number, row } of readLines(input, 0))
+  for (const { number, row } of (await Array.fromAsync(readLines(input, 0))).flat())
     rows.push(row instanceof Error ? `${number}: ${row.message}` : row.value);
   return rows;
 }
+
+it.each([
+  ["lines", "", "\n", "\n{"],
+  ["an array", "[", ",", ", 1]"],
+])("reads %s across many chunks, up to the damage at the end", async (_, start, gap, end) => {
+  const text = (id: number) => "é".repeat(id % 1_000 === 0 ? 100_000 : id % 50);
+  const rows = Array.from({ length: 3_000 }, (_, id) => ({ id, text: text(id) }));
+  const found = await read(start + rows.map((row) => JSON.stringify(row)).join(gap) + end);
+  expect(found).toEqual([...rows, expect.stringMatching(/^3001: /)]);
+});
 
 const problem = (start: string) => expect.stringMatching(new RegExp(`^${start}`));
 
@@ -174,11 +184,12 @@ describe("the records of an import", () => {
 
 it("finds the entries that a map has spilled to its file", () => {
   const map = new SpillingMap(4);
+  const toKey = (value: number) => `${value}`.padStart(value % 3 === 0 ? 100 : 0);
   const values = Array.from({ length: 300 }, (_, at) => (at % 2 ? at : -at - 1));
   for (const value of values) {
-    expect(map.get(`${value}`)).toBeUndefined();
-    map.add(`${value}`, value);
+    expect(map.get(toKey(value))).toBeUndefined();
+    map.add(toKey(value), value);
   }
-  expect(values.map((value) => map.get(`${value}`))).toEqual(values);
+  expect(values.map((value) => map.get(toKey(value)))).toEqual(values);
   map.close();
 });

@@ -102,9 +102,10 @@ async function* readRecords(
   header: CsvHeader | undefined,
 ): AsyncGenerator<Record<string, unknown>> {
   if (header === undefined) {
-    for await (const { row } of readLines(input, 0)) {
+    for await (const lines of readLines(input, 0)) {
       input.signal?.throwIfAborted();
-      if (!(row instanceof Error)) yield row.value as Record<string, unknown>;
+      for (const { row } of lines)
+        if (!(row instanceof Error)) yield row.value as Record<string, unknown>;
     }
     return;
   }

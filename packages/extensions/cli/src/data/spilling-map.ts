@@ -31,19 +31,20 @@ export class SpillingMap {
   }
 
   get(key: string): number | undefined {
+    let value = this.#memory.get(toMemoryKey(key));
+    if (value !== undefined || this.#levels.length === 0) return value;
     const digest = toDigest(key);
-    let value = this.#memory.get(digest);
     for (const level of this.#levels) value ??= this.#probe(level, digest).value;
     return value;
   }
 
   /** Adds a key that the map does not have. */
   add(key: string, value: number): void {
-    const digest = toDigest(key);
     if (this.#memory.size < this.#maxMemoryEntries) {
-      this.#memory.set(digest, value);
+      this.#memory.set(toMemoryKey(key), value);
       return;
     }
+    const digest = toDigest(key);
     const last = this.#levels.at(-1);
     const level = last !== undefined && last.used < last.slots / 2 ? last : this.#addLevel(last);
     const { position } = this.#probe(level, digest);
@@ -83,3 +84,6 @@ export class SpillingMap {
 }
 
 const toDigest = (key: string): string => hash("sha256", key, "binary").slice(0, digestBytes);
+
+/** A digest bounds the memory of a long key. A short one is not worth the time. */
+const toMemoryKey = (key: string): string => (key.length <= 4 * digestBytes ? key : toDigest(key));

@@ -18,17 +18,18 @@ export type ImportRules = Omit<ImportBatch, "rows">;
 const maxBatchRows = 500;
 const maxBatchBytes = 512 * 1024;
 
-export async function* toBatches(lines: AsyncIterable<Line>): AsyncGenerator<Line[]> {
+export async function* toBatches(groups: AsyncIterable<Line[]>): AsyncGenerator<Line[]> {
   let batch: Line[] = [];
   let bytes = 0;
-  for await (const line of lines) {
-    if (batch.length === maxBatchRows || (bytes > 0 && bytes + line.bytes > maxBatchBytes)) {
-      yield batch;
-      [batch, bytes] = [[], 0];
+  for await (const lines of groups)
+    for (const line of lines) {
+      if (batch.length === maxBatchRows || (bytes > 0 && bytes + line.bytes > maxBatchBytes)) {
+        yield batch;
+        [batch, bytes] = [[], 0];
+      }
+      batch.push(line);
+      bytes += line.bytes;
     }
-    batch.push(line);
-    bytes += line.bytes;
-  }
   if (batch.length > 0) yield batch;
 }
 
@@ -121,7 +122,9 @@ export class ImportValidator {
 
   /** Returns a message for each bad line. */
   async validate(batch: readonly Line[]): Promise<string[]> {
-    const rows = batch.flatMap(({ row }) => (row instanceof Error ? [] : [row]));
+    const rows = batch
+      .map(({ row }) => row)
+      .filter((row): row is ImportRow => !(row instanceof Error));
     const checks = (await this.#check(rows)).values();
     const problems: string[] = [];
     for (const { number, row } of batch) {

@@ -151,6 +151,27 @@ describe("an import", () => {
     expect(await check([cart(key)])).toEqual(["KEY_TYPE"]);
   });
 
+  it("checks each row independently of the earlier ones, and writes none", async () => {
+    const { run, admin, write, check } = await start();
+    await write([cart(["a", 1]), cart(["m", "x"]), cart(["t", "x"])]);
+    const records = Array.from({ length: 9 }, (_, id) => user({ name: "a", age: id }));
+    const keys = [
+      ["b", 2],
+      ["n", 2],
+      ["n", "y"],
+      ["b", 3],
+      ["u", 3],
+    ];
+    const rows = [...records, ...keys.map((key) => cart(key)), user({ name: 1 }), ...records];
+    const before = await run(admin.describe());
+    const together = await check(rows);
+    const alone = [];
+    for (const row of rows) alone.push(...(await check([row])));
+    expect(together).toEqual(alone);
+    expect(new Set(alone)).toEqual(new Set(["added", "KEY_TYPE", "VALUE_REJECTED"]));
+    expect(await run(admin.describe())).toEqual(before);
+  });
+
   it("refuses rows of another version, and callers without the admin role", async () => {
     const { run, write, check, connectAs } = await start();
     const from = (version: number) => ({ source: { ...source, version } });

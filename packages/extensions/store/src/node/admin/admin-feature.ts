@@ -7,8 +7,9 @@ import { denyCommand, editCommand, importCommand } from "../../execution/request
 import { listManifests } from "../../schema/manifest.ts";
 import { RowError } from "../../schema/migration-errors.ts";
 import type { Feature, StoreParts } from "../../schema/store-parts.ts";
+import { checkImport } from "./check-import.ts";
 import { editRows } from "./edit-rows.ts";
-import { checkImport, importRows } from "./import-rows.ts";
+import { importRows } from "./import-rows.ts";
 import { getOperatorTables } from "./operator-tables.ts";
 import { readRowChanges } from "./read-row-changes.ts";
 import { createRowReader, listStoredTables } from "./read-rows.ts";
