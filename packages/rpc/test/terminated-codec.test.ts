@@ -1,4 +1,4 @@
-import { runContained } from "@octopii/machine-common";
+import { runInNewContext } from "node:vm";
 import { Encoder } from "cbor-x/encode";
 import { expect, it } from "vitest";
 import { cborCodec } from "../src/index.ts";
@@ -18,7 +18,7 @@ function terminateIn(prototype: object, method: string, work: () => unknown): vo
     work();
   };
   try {
-    expect(() => runContained(run, 200)).toThrow("timed out");
+    expect(() => runInNewContext("run()", { run }, { timeout: 200 })).toThrow("timed out");
   } finally {
     Reflect.set(prototype, method, original);
   }
