@@ -6,6 +6,7 @@ import { callerDirectory, repositoryRoot } from "../shared/root.ts";
 import { runStep, scriptCommand } from "../shared/run.ts";
 import { type Manifest, readJson } from "../shared/workspace.ts";
 import { stageAll } from "./stage-all.ts";
+import { listOwnNames } from "./vendor-packages.ts";
 
 /**
  * Packs what an install from the git URL would build, without the script that builds it.
@@ -17,7 +18,13 @@ export async function packPrebuilt(destination: string): Promise<string> {
   stageAll(cwd);
   copyFileSync(join(repositoryRoot, "LICENSE"), join(cwd, "LICENSE"));
   const root = readJson<Manifest>(join(repositoryRoot, "package.json"));
-  const manifest = { ...root, scripts: undefined, devEngines: undefined };
+  // npm links a `file:` dependency of a tarball to the unpacked folder, but later validates the
+  // link against the folder of the tarball itself, so `npm ls` and `npm sbom` would fail. This
+  // field makes them accept the package by its version. With "*", an upgrade would keep old copies.
+  const acceptDependencies = Object.fromEntries(
+    listOwnNames(root.dependencies).map((name) => [name, root.version]),
+  );
+  const manifest = { ...root, acceptDependencies, scripts: undefined, devEngines: undefined };
   writeFileSync(join(cwd, "package.json"), JSON.stringify(manifest, null, 2));
   mkdirSync(destination, { recursive: true });
   await runStep({ cwd }, "npm", "pack", "--pack-destination", destination);

@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { createTestDirectory } from "@octopii/test-helpers/temporary-directory";
@@ -17,6 +17,11 @@ const timeout = 900_000;
 const blocks = ["README.md", "packages/walrus/README.md", "packages/rpc/README.md"].flatMap(
   (page) => parseCodeBlocks(page),
 );
+
+const packages = listPublicPackages(repositoryRoot);
+const imports = packages
+  .map(({ manifest }) => `import "${listEntries(manifest)[0]?.specifier}";`)
+  .join("\n");
 
 /** Commits the working tree to a new repository, because this copy may have no `.git`. */
 async function commitSource(cwd: string): Promise<void> {
@@ -82,15 +87,53 @@ it.for(Object.entries(sources))(
     }
     expect(outputs).toEqual(["2\nHello", "1 tea\n2 coffee", "Hello, Ada"]);
 
-    const names = listPublicPackages(repositoryRoot).map(
-      ({ manifest }) => listEntries(manifest)[0],
-    );
-    const imports = names.map((entry) => `import "${entry?.specifier}";`).join("\n");
     await runStep(context, process.execPath, "--input-type=module", "--eval", imports);
     expect(await runStep(context, "npm", "exec", "--no", "--", "octopii", "--help")).toContain(
       "status",
     );
     const version = await runStep(context, "npm", "exec", "--no", "--", "octopii", "--version");
     expect(version).toMatch(spec.startsWith("git+") ? /^[\d.]+\+[\da-f]{8}$/m : /^\d+\.\d+\.\d+/);
+  },
+);
+
+it.for(["npm", "pnpm"])(
+  "follows the install page's commands for the tarball with %s",
+  { timeout },
+  async (manager, { skip }) => {
+    skip(!(await isRegistryReachable()), "The npm registry is unreachable.");
+    const cwd = createTestDirectory();
+    writeFileSync(join(cwd, "package.json"), '{ "name": "app", "version": "1.0.0" }');
+    const tarball = await packPrebuilt(createTestDirectory());
+    const context = { cwd, env: registryEnv, timeoutMs: timeout };
+    const block = parseCodeBlocks("docs/install.md").find(
+      ({ code }) => code.startsWith(`${manager} `) && code.includes(".tgz"),
+    );
+    const replaceWord = (word: string) => {
+      if (word.endsWith(".tgz")) return tarball;
+      if (!word.endsWith("/core")) return word.replaceAll("'", "");
+      return packages.map(({ folder }) => word.replace(/core$/, folder));
+    };
+    for (const line of block?.code.trim().split("\n") ?? [])
+      await runStep(context, manager, ...line.split(" ").slice(1).flatMap(replaceWord));
+    const [trpc] = Object.entries(resolveThirdParty({ "@trpc/server": "catalog:" }));
+    await runStep(context, manager, "add", `${trpc?.join("@")}`);
+
+    if (manager === "pnpm") {
+      // In a fresh clone, the links' targets do not exist until the same install creates them.
+      rmSync(join(cwd, "node_modules"), { recursive: true });
+      await runStep(context, "pnpm", "install", "--frozen-lockfile");
+    } else {
+      await runStep(context, "npm", "ls", "--all");
+      const { stdout } = await runChecked(context, "npm", ["sbom", "--sbom-format=spdx"]);
+      expect(JSON.parse(stdout).packages).toEqual(
+        expect.arrayContaining(
+          packages.map(({ manifest: { name, version } }) =>
+            expect.objectContaining({ name, versionInfo: version }),
+          ),
+        ),
+      );
+    }
+    await runStep(context, process.execPath, "--input-type=module", "--eval", imports);
+    expect(await runStep(context, manager, "exec", "--", "octopii", "--help")).toContain("status");
   },
 );
