@@ -106,7 +106,20 @@ export function describeCause(error: unknown): string {
   }
 }
 
-function joinCauses(error: unknown): string {
+/** Bound {@link listAggregated}, because an `AggregateError` can be large or contain itself. */
+const maxAggregated = 5;
+const maxAggregateDepth = 2;
+
+/** Describes the errors inside an `AggregateError`. Returns "" for any other value. */
+function listAggregated(error: unknown, depth: number): string {
+  if (!(error instanceof AggregateError) || depth === maxAggregateDepth) return "";
+  const errors: unknown[] = Array.isArray(error.errors) ? error.errors : [];
+  const listed = errors.slice(0, maxAggregated).map((one) => joinCauses(one, depth + 1));
+  if (errors.length > maxAggregated) listed.push(`and ${errors.length - maxAggregated} more`);
+  return listed.length === 0 ? "" : `[${listed.join("; ")}]`;
+}
+
+function joinCauses(error: unknown, depth = 0): string {
   const parts: string[] = [];
   let current = error;
   for (let count = 0; count < maxCauses && current !== undefined; count++) {
@@ -119,7 +132,8 @@ function joinCauses(error: unknown): string {
         (key) => key === "cause" || (key === "code" && isSystemCode(code)),
       );
     const clause = isBare ? "" : String(getErrorMessage(current)).replace(/\.$/, "");
-    for (const part of isSystemCode(code) && !clause.includes(code) ? [code, clause] : [clause])
+    const own = isSystemCode(code) && !clause.includes(code) ? [code, clause] : [clause];
+    for (const part of [...own, listAggregated(current, depth)])
       if (part !== "" && !parts.some((outer) => outer.includes(part))) parts.push(part);
     current = cause;
   }
@@ -146,13 +160,15 @@ export function isUnknownFormat(error: unknown): boolean {
 
 /**
  * Returns the message of a thrown value, followed by its root cause unless the message already
- * contains it. Use it where only text is passed on, as in a log line or an RPC response.
+ * contains it. An `AggregateError` is followed by its errors. Use it where only text is passed on,
+ * as in a log line or an RPC response.
  */
 export function getMessageWithCause(error: unknown): string {
+  if (error instanceof AggregateError) return describeCause(error);
   const message = getErrorMessage(error);
   let root = error;
   for (let count = 0; count < maxCauses; count++) {
-    if (!isObject(root) || !(root.cause instanceof Error)) break;
+    if (!isObject(root) || root instanceof AggregateError || !(root.cause instanceof Error)) break;
     root = root.cause;
   }
   const code = getErrorCode(root);

@@ -89,3 +89,16 @@ it.each([
   const error = new Error(message, { cause: new Error("wrapper", { cause: full }) });
   expect(getMessageWithCause(error)).toBe(expected);
 });
+
+it("lists the first errors inside an AggregateError, also of a cause or a cycle", () => {
+  const all = new AggregateError([new Error("a", { cause: full }), "b"], "All failed.");
+  const list = "All failed: [a: ENOSPC: no space left, write; b]";
+  expect(getMessageWithCause(all)).toBe(list);
+  expect(getMessageWithCause(new Error("No.", { cause: all }))).toBe(`No. Cause: ${list}.`);
+  expect(describeCause(new AggregateError([1, 2, 3, 4, 5, 6, 7]))).toBe(
+    "[1; 2; 3; 4; 5; and 2 more]",
+  );
+  const cycle = new AggregateError([], "x");
+  cycle.errors.push(cycle);
+  expect(describeCause(cycle)).toBe("x: [x: [x]]");
+});

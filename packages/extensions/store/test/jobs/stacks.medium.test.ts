@@ -1,6 +1,6 @@
 import { startCluster } from "@octopii/test-helpers/simulated-store-cluster";
 import { expect, it } from "vitest";
-import { describeStack } from "../../src/features/jobs/shared.ts";
+import { describeFailure, describeStack } from "../../src/features/jobs/shared.ts";
 import { defineStore, type StoreNodeOptions } from "../../src/index.ts";
 
 function explode(): never {
@@ -52,6 +52,13 @@ it("records the message or the fields of a thrown object that is not an Error", 
   const [, , , deep, plain] = await readErrors();
   expect(deep?.message).toBe("Deep");
   expect(plain).toEqual({ message: "{ code: 'DOWN', status: 503 }", code: "DOWN" });
+});
+
+it("marks the cut of a long message, and lists the errors inside an AggregateError", () => {
+  expect(describeFailure(new Error("x".repeat(1_000))).message).toBe("x".repeat(1_000));
+  expect(describeFailure(new Error("😀".repeat(501))).message).toBe(`${"😀".repeat(499)}…`);
+  const all = new AggregateError([new Error("EU is down"), new Error("US is down")], "No mirror");
+  expect(describeFailure(all).message).toBe("No mirror: [EU is down; US is down]");
 });
 
 it("records no stack if that is turned off", async () => {
