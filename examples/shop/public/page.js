@@ -1,13 +1,14 @@
 import { byId, isBusy, isRepeat, run, say } from "./controls.js";
 import { follow } from "./follow.js";
+import { forgetPhoto, listWaitingPhotos, loadPhoto, savePhoto } from "./waiting-photos.js";
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const money = (cents) => (cents / 100).toLocaleString("en", { style: "currency", currency: "USD" });
 const rejections = { SOLD_OUT: "Not enough is left in stock." };
 
 /**
- * Sends a request until a node accepts or refuses it. Repeating is safe: an order has a key, and a
- * second upload of a photo replaces the first.
+ * Sends a request until a node accepts or refuses it. Repeating is safe, because each order and
+ * each upload has a key.
  */
 async function send(control, path, { key, timeoutMs, suffix = "", ...request }) {
   const headers = { "Idempotency-Key": key };
@@ -35,12 +36,20 @@ async function uploadPhoto(button, product, file) {
   const image = await createImageBitmap(file).catch(() => null);
   if (image === null) throw new Error("The file is not a PNG, JPEG or WebP image.");
   image.close();
-  say(button, `Copying ${(file.size / 1e6).toFixed(1)} MB to a second node…`);
   // Read the file now. If it changed on disk, every retry would fail.
-  const bytes = await file.arrayBuffer();
-  const path = `/api/photos/${product}`;
-  const request = { method: "PUT", body: bytes, key: crypto.randomUUID(), timeoutMs: 60_000 };
-  await send(button, path, request);
+  const photo = { bytes: await file.arrayBuffer(), key: crypto.randomUUID() };
+  await savePhoto(product, photo);
+  await sendPhoto(button, product, photo);
+}
+
+async function sendPhoto(button, product, { bytes, key }) {
+  say(button, `Copying ${Math.max(0.1, bytes.byteLength / 1e6).toFixed(1)} MB to a second node…`);
+  const request = { method: "PUT", body: bytes, key, timeoutMs: 60_000 };
+  try {
+    await send(button, `/api/photos/${product}`, request);
+  } finally {
+    await forgetPhoto(product, key);
+  }
   say(button, "The photo is on at least two nodes.");
 }
 
@@ -64,6 +73,8 @@ function addProduct(name) {
   image.onerror = () =>
     setTimeout(() => image.setAttribute("src", image.getAttribute("src")), 1_000);
   byId("products").append(card);
+  if (listWaitingPhotos().includes(name))
+    void run(button, async () => sendPhoto(button, name, await loadPhoto(name)));
   return card;
 }
 
@@ -161,5 +172,8 @@ byId("order").onsubmit = (event) => {
 
 const waitingOrder = JSON.parse(sessionStorage.getItem("waitingOrder"));
 if (waitingOrder !== null) void run(orderButton, () => submitOrder(waitingOrder));
+// A waiting photo continues once its product has a card.
+for (const product of listWaitingPhotos())
+  document.querySelector("#shop .unknown").append(` Your photo of ${product} will be sent then.`);
 follow("/api/live", showPage);
 void keepOrdering();

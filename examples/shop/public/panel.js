@@ -68,17 +68,36 @@ function showNode(node, outage) {
 /** The most bytes that each node has lacked since it last had every photo. */
 const backlogs = new Map();
 
+/** Returns a node's `files` status, or null if the node is down. */
+async function readCopies({ id, isRunning, appliedIndex }) {
+  if (!isRunning || appliedIndex === null) return null;
+  const response = await fetch(`/api/nodes/${id}/photos`, { signal: AbortSignal.timeout(1_000) });
+  if (!response.ok) throw new Error(`Node ${id} did not respond.`);
+  const none = { count: 0, missingCount: 0, missingBytes: 0, isComplete: true };
+  return (await response.json()) ?? none;
+}
+
+async function showAllCopies(nodes) {
+  const results = await Promise.allSettled(nodes.map(readCopies));
+  // If a node stops during an upload, the others count that file as missing until the leader drops
+  // it, up to 30 seconds later. A confirmed photo is on one of any two nodes, so files that every
+  // node lacks are such leftovers.
+  const counts = results.flatMap(({ value }) => value?.missingCount ?? []);
+  const leftoverCount = counts.length > 1 ? Math.min(...counts) : 0;
+  for (const [at, { status, value }] of results.entries())
+    if (status === "fulfilled") showCopies(nodes[at].id, value, leftoverCount);
+}
+
 /** Shows how much of its backlog a node has fetched. */
-async function showCopies({ id, isRunning, appliedIndex }) {
+function showCopies(id, files, leftoverCount) {
   const copies = byId(`node-${id}`).querySelector(".copies");
   // A node that is down misses new photos, so its last bar would be wrong.
-  if (!isRunning || appliedIndex === null) {
+  if (files === null) {
     backlogs.delete(id);
     return copies.replaceChildren("Photos unknown");
   }
-  const response = await fetch(`/api/nodes/${id}/photos`, { signal: AbortSignal.timeout(1_000) });
-  if (!response.ok) return;
-  const { count = 0, missingBytes = 0, isComplete = true } = (await response.json()) ?? {};
+  const { count, missingCount, isComplete } = files;
+  const missingBytes = isComplete && missingCount === leftoverCount ? 0 : files.missingBytes;
   // After a start, a node learns of the photos that it lacks only from the leader.
   if (!isComplete && missingBytes === 0) return copies.replaceChildren("Photos unknown");
   const backlog = missingBytes === 0 ? 0 : Math.max(missingBytes, backlogs.get(id) ?? 0);
@@ -113,7 +132,7 @@ async function watchCluster() {
     const description = describeCluster(nodes);
     for (const node of nodes) showNode(node, description.outage);
     showSummary(description);
-    await Promise.allSettled(nodes.map(showCopies));
+    await showAllCopies(nodes);
   } catch {
     byId("nodes").replaceChildren();
     showSummary({ outage: "offline", summary: "The demonstration has ended. Run it again." });

@@ -65,13 +65,16 @@ app.put("/api/photos/:product", async (c) => {
   const { product } = c.req.param();
   // The route reads the body itself, so `upload` cannot see that it is only a part of a file.
   if (c.req.header("Content-Range")) return refuse(400, "Send the whole photo in one request.");
+  const { signal } = c.req.raw; // Aborts if the visitor leaves.
+  // A retry repeats the key, and so keeps the number of its first attempt.
+  const idempotencyKey = c.req.header("Idempotency-Key") || crypto.randomUUID();
+  const number = await client.startUpload(product, { idempotencyKey, signal });
   const bytes = Buffer.from(await c.req.arrayBuffer());
   const type = findImageType(bytes);
   if (!type) return refuse(415, "The file is not a PNG, JPEG or WebP image.");
-  await client.getProduct(product); // Rejects an unknown product before its file is stored.
   // The nodes delete an upload that no product refers to, such as the photo that this one replaces.
-  const photo = { file: await node.files.upload(bytes), type };
-  await client.setPhoto({ product, photo });
+  const photo = { file: await node.files.upload(bytes, { signal }), type };
+  await client.setPhoto({ product, photo, number }, { signal });
   return c.json(photo);
 });
 

@@ -4,12 +4,13 @@ import { z } from "zod";
 
 /** `file` is the result of `files.upload`. The nodes keep it while the state refers to it. */
 type Photo = { file: string; type: string };
-type Product = { cents: number; stock: number; photo?: Photo };
+type Product = { cents: number; stock: number; photo?: Photo; photoNumber?: number };
+type Upload = { product: string; photo: Photo; number: number };
 type Order = { customer: string; product: string; quantity: number; shippedBy?: number };
 
 export const shop = defineStateMachine({
   name: "shop",
-  release: 1,
+  release: 2,
   state: {
     products: new Map<string, Product>([
       ["tea", { cents: 450, stock: 10_000 }],
@@ -22,6 +23,7 @@ export const shop = defineStateMachine({
       [3, { customer: "Barbara", product: "tea", quantity: 4 }],
     ]),
     unshipped: new Set([1, 2, 3]),
+    uploadCount: 0,
   },
 
   // Commands run one at a time, and resolve once two of the three nodes have the change on disk.
@@ -55,10 +57,23 @@ export const shop = defineStateMachine({
         }
       },
     },
+    // Uploads can finish in any order, so each gets a number when it starts, and the highest wins.
+    startUpload: {
+      access: "internal",
+      run(state, product: string) {
+        findProduct(state.products, product);
+        state.uploadCount++;
+        return state.uploadCount;
+      },
+    },
     setPhoto: {
       access: "internal",
-      run({ products }, { product, photo }: { product: string; photo: Photo }) {
-        findProduct(products, product).photo = photo;
+      run({ products }, { product, photo, number }: Upload) {
+        const row = findProduct(products, product);
+        if (number < (row.photoNumber ?? 0))
+          throw new Rejection("A newer photo was uploaded meanwhile.", { code: "NEWER_PHOTO" });
+        row.photo = photo;
+        row.photoNumber = number;
       },
     },
     adoptPhoto: {

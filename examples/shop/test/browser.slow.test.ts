@@ -5,9 +5,18 @@ import { existsSync } from "node:fs";
 import { createServer, request as sendRequest } from "node:http";
 import type { AddressInfo } from "node:net";
 import { delimiter, join } from "node:path";
-import { chromium, type Page } from "playwright-core";
+import { chromium, type Page, type Route } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
-import { example, postOrder, readPage, startShop, waitLimit } from "./start-shop.ts";
+import {
+  example,
+  hash,
+  hashPhoto,
+  nodeIds,
+  postOrder,
+  readPage,
+  startShop,
+  waitLimit,
+} from "./start-shop.ts";
 
 const cache = join(example, "../../.cache");
 const executablePath = [...(process.env.PATH ?? "").split(delimiter), join(cache, "tools/bin")]
@@ -327,4 +336,89 @@ test("takes orders and photos in a browser, and only its own page stops and star
   const stops = [first, second, third].map((id) => `${id}/stop`);
   expect(controls).toEqual([...stops, `${second}/start`, `${first}/start`]);
   expect(pageErrors).toEqual([]);
+});
+
+test("keeps the newest photo, also through a reload without a quorum", {
+  timeout: 600_000,
+}, async ({ skip }) => {
+  if (executablePath === undefined) return skip("Chromium is not installed");
+  const shop = await startShop();
+  onTestFinished(() => shop.close());
+  const browser = await chromium.launch({ executablePath });
+  onTestFinished(() => browser.close());
+  const context = await browser.newContext({ viewport: { width: 730, height: 900 } });
+  context.setDefaultTimeout(waitLimit.timeout);
+  const [page, other] = [await context.newPage(), await context.newPage()];
+  for (const tab of [page, other]) await tab.goto(shop.url);
+  const upload = (tab: Page, buffer: Buffer) =>
+    tab.setInputFiles("#product-tea input", { name: "a.png", mimeType: "image/png", buffer });
+  const waitForMessage = (tab: Page, hasText: string) =>
+    tab.locator("#product-tea .message", { hasText }).waitFor();
+  const confirm = async (photo: Buffer) => {
+    await page.evaluate(`document.querySelector("#product-tea .message").replaceChildren()`);
+    await upload(page, photo);
+    await waitForMessage(page, "The photo is on at least two nodes.");
+  };
+  const readAllFiles = () => Promise.all(nodeIds.map((id) => shop.readFiles(id)));
+  const [tea, coffee, cocoa] = (await Array.fromAsync(["tea", "coffee", "cocoa"], (name) =>
+    page.locator(`#product-${name} img`).screenshot(),
+  )) as [Buffer, Buffer, Buffer];
+
+  // The response to an upload is lost, and its retry arrives after a newer photo.
+  const [stored, replaced] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const loseResponse = async (route: Route) => {
+    await route.fetch();
+    stored.resolve();
+    await replaced.promise;
+    await route.abort();
+  };
+  await other.route("**/api/photos/tea", loseResponse, { times: 1 });
+  await upload(other, tea);
+  await stored.promise;
+  await confirm(coffee);
+  replaced.resolve();
+  await waitForMessage(other, "A newer photo was uploaded meanwhile.");
+  expect(await hashPhoto(shop.url, "tea")).toBe(hash(coffee));
+
+  // A tab closes during its slow upload, which takes about four seconds. Bytes after the end of a
+  // PNG are ignored.
+  await upload(other, Buffer.concat([tea, Buffer.alloc(8_000_000)]));
+  const hasStarted = async () =>
+    (await readAllFiles()).some((one) => one && one.bytes + one.missingBytes > 1_000_000);
+  await expect.poll(hasStarted, waitLimit).toBe(true);
+  await other.close();
+  await confirm(cocoa);
+  await expect
+    .poll(readAllFiles, waitLimit)
+    .toMatchObject(nodeIds.map(() => ({ missingCount: 0 })));
+  expect(await hashPhoto(shop.url, "tea")).toBe(hash(cocoa));
+
+  // Every node lacks the file of an interrupted upload, and node 3 also lacks a photo.
+  await page.route("**/api/nodes/*/photos", (route) => {
+    const missingCount = route.request().url().includes("/3/") ? 2 : 1;
+    return route.fulfill({ json: { count: 3, missingCount, missingBytes: 9, isComplete: true } });
+  });
+  await expect
+    .poll(() => page.locator(".copies").allTextContents(), waitLimit)
+    .toEqual(["Photos", "Photos", "Copying"]);
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+
+  for (const id of [1, 2]) await shop.control(id, "stop");
+  await page.locator("#outage", { hasText: "no quorum" }).waitFor();
+  await upload(page, tea);
+  await waitForMessage(page, "to a second node");
+  const listOutside = `[...document.querySelectorAll(".node > *, .product button")].filter((one) =>
+    one.getBoundingClientRect().right > one.parentElement.getBoundingClientRect().right + 1
+  ).map((one) => one.textContent)`;
+  for (const width of [1280, 960, 705, 390, 730]) {
+    await page.setViewportSize({ width, height: 900 });
+    expect(await page.evaluate(listOutside), `${width} pixels`).toEqual([]);
+    await page.screenshot({ path: join(cache, `screenshots/waiting-photo-${width}.png`) });
+  }
+  await page.reload();
+  await page.getByText("Your photo of tea will be sent then.").waitFor();
+  await shop.control(1, "start");
+  await waitForMessage(page, "The photo is on at least two nodes.");
+  expect(await hashPhoto(shop.url, "tea")).toBe(hash(tea));
+  expect(await page.evaluate("sessionStorage.length")).toBe(0);
 });
