@@ -19,12 +19,14 @@ export interface MemberRow {
   readonly stateVersion: number | null;
   readonly term: number | null;
   readonly appliedIndex: number | null;
-  /** The number of committed entries that the member lacks. */
+  /** The entries that the leader has committed and the member has not applied, as in the CLI. */
   readonly lag: number | null;
   readonly disk: NodeStatus["disk"] | null;
   /** The newest moment of its own backup. Absent without the option `backup.perNode`. */
   readonly lastBackupAt?: number | null;
   readonly problems: readonly { readonly reason: string; readonly message: string }[];
+  /** Whether it has yet to confirm, after a start, that it has every file. */
+  readonly isCheckingFiles: boolean;
   /** Why another member cannot reach it. */
   readonly connectionError: string | null;
 }

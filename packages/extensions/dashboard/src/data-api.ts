@@ -31,7 +31,7 @@ export interface ShownRow {
 export interface ShownPage {
   readonly rows: readonly ShownRow[];
   readonly cursor: string | undefined;
-  /** Explains how a day among the terms was searched. */
+  /** Says which values the terms were searched as. */
   readonly note?: string | undefined;
 }
 

@@ -70,6 +70,23 @@ describe("/dashboard.json", () => {
     expect(members.map(({ lastBackupAt }) => lastBackupAt)).toEqual([7_000, null, undefined]);
   });
 
+  it("shows a member that checks its files without a problem, and one that lacks some with one", async () => {
+    const [{ node }] = await createIdleHosts().start();
+    const reports = [0, 2].map((missingCount) => {
+      const files = { count: 2, bytes: 2, missingCount, missingBytes: 0, lostCount: 0 };
+      const status = { ...node.status(), files: { ...files, isComplete: false } };
+      return { id: node.id, address: null, status };
+    });
+    const { members } = await new Monitor(() => reports, {
+      now: () => 0,
+      wallTime: () => 0,
+    }).read();
+    expect(members).toMatchObject([
+      { isCheckingFiles: true, problems: [] },
+      { isCheckingFiles: false, problems: [{ message: "Missing files: 2. Lost files: 0." }] },
+    ]);
+  });
+
   it("dates only the events that happened between two close polls", async () => {
     const [{ node }] = await createIdleHosts().start();
     const alarm = { type: "logDiverged", index: 1, message: "Why." } as const;

@@ -127,7 +127,12 @@ export async function scanRows(call: ReadCall, table: string, options: ScanOptio
     const isIndexPrefix = options.index !== undefined && options.prefix !== undefined;
     const hint =
       " With --index, --prefix matches whole values. For the start of a text, use --gte.";
-    io.stderr.write(`No rows.${isIndexPrefix ? hint : ""}\n`);
+    const other = [selection.prefix].flat().find((value) => typeof value === "number");
+    const typeHint =
+      other === undefined
+        ? ""
+        : ` If ${other} is stored as a string, put it in double quotes: '"${other}"'.`;
+    io.stderr.write(`No rows.${typeHint}${isIndexPrefix ? hint : ""}\n`);
   }
   if (cursor !== undefined)
     io.stderr.write(`More rows follow. Raise --limit, or add --cursor=${cursor}\n`);

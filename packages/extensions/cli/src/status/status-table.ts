@@ -184,7 +184,10 @@ function stateCell({ state, status }: NodeRow): Cell {
   if (status?.halted) return { text: `halted at ${status.halted.index}`, tone: "bad" };
   if (status?.isRecovering) return { text: "recovering", tone: "bad" };
   if (status && isStalled(status)) return { text: "stalled", tone: "bad" };
-  if (status?.files?.isComplete === false) return { text: "lacks files", tone: "bad" };
+  if (status?.files?.isComplete === false)
+    return status.files.missingCount > 0
+      ? { text: "lacks files", tone: "bad" }
+      : { text: "checking files", tone: "warning" };
   if (status?.alarms.length) return { text: "alarm", tone: "bad" };
   if (state === "up")
     return status === null

@@ -7,6 +7,7 @@ import { createDashboardHandler, serveHttp } from "@octopii/http";
 import { reservePort, reservePorts } from "@octopii/test-helpers/reserve-ports";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { connectStore, readClientConfig } from "../../src/config/client-config.ts";
+import { getLag } from "../../src/status/status-table.ts";
 import { readVersion } from "../../src/version.ts";
 import {
   closeBrowser,
@@ -132,6 +133,34 @@ describe("the dashboard in Chromium", () => {
     await saveScreenshots(page, "disconnected");
     server = await listen(port);
     await waitFor(page, "#health", "Degraded");
+  });
+
+  it("shows the entries that a member has received but not applied as its lag", async ({
+    skip,
+  }) => {
+    skip(executablePath === undefined, "chromium is not on PATH");
+    const rows = [1_544, 511].map((appliedIndex, index) => {
+      const id = index + 1;
+      const status = {
+        ...{ id, cluster: "lag", role: id === 1 ? "leader" : "follower", term: 1, leaderId: 1 },
+        ...{ commitIndex: 1_544, appliedIndex, halted: null, waitingFor: [], alarms: [] },
+        commitLatency: { count: 0, totalMs: 0 },
+        members: [1, 2].map((id) => ({ id, matchIndex: 1_544 })),
+        files: { missingCount: 0, lostCount: 0, isComplete: id === 1 },
+      };
+      return { id, address: `db-${id}.example:7001`, status: status as never };
+    });
+    const server = await serveHttp(
+      createDashboardHandler(() => rows),
+      await reservePort(),
+    );
+    onTestFinished(() => server.close());
+    const page = await open(server.url);
+    await waitFor(page, "#members", "Checking files");
+    expect(await page.locator("td[data-label=Lag]").allTextContents()).toEqual(["0", "1,033"]);
+    expect(rows.map((row) => getLag(row as never, rows as never))).toEqual([0, 1_033]);
+    await waitFor(page, "#lag .figure", "node 2");
+    await waitFor(page, "#health", "Healthy");
   });
 
   it("labels the bar of each member with the share that it shows", async ({ skip }) => {

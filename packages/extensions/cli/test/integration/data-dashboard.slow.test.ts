@@ -101,6 +101,9 @@ async function post(base: string, name: string, input: unknown, headers = {}) {
   return response as IncomingMessage;
 }
 
+const joined = "❤\ufe0f 👩🏽\u200d💻 🏳\ufe0f\u200d🌈 1\ufe0f\u20e3 ⭐\ufe0f";
+const emoji = `${joined} a\u200db\ufe0f 😀\u202e\u{e0061}`;
+const shownEmoji = `${joined} a\\u200db\\ufe0f 😀\\u202e\\udb40\\udc61`;
 const forged = { table: "notes", key: '["forged",1]', text: "1" };
 const getForged = () => admin.get("notes", ["forged", 1]);
 const click = (page: Page, name: string | RegExp) =>
@@ -187,35 +190,6 @@ describe("the server of octopii dashboard", () => {
     expect(await admin.get(table, "8")).toMatchObject({ value: 3, expiresAt: expect.any(Number) });
   });
 
-  it("finds a number in any spelling, and text that starts like JSON", async () => {
-    const keys = [500, "[draft"];
-    const find = async (table: string, term: string) =>
-      text(await post(url, "rows", { table, terms: [term], operator: "equal" }));
-    await admin.edit(keys.map((key, at) => ({ table: at ? "drafts" : "prices", key, value: 1 })));
-    for (const term of ["500.0", "500 ", "5e2"])
-      expect(await find("prices", term)).toContain('"key":"500"');
-    expect(await find("drafts", "[draft")).toContain('"value":1');
-  });
-
-  it("finds the rows of a whole day by its date", async () => {
-    const times = ["09T23:59:59.999", "10T00:00:00.000", "10T23:59:59.999", "11T00:00:00.000"];
-    const rows = times.map((time, at) => {
-      const text = `2030-01-${time}Z`;
-      return { table: "visits", key: `${text} ${at}`, value: { at, date: new Date(text), text } };
-    });
-    await admin.edit(rows);
-    const find = async (index: string | undefined, operator: string, ...more: string[]) => {
-      const query = { table: "visits", index, operator, terms: ["2030-01-10", ...more] };
-      const page = JSON.parse(await text(await post(url, "rows", query)));
-      return [page.rows.map((row: (typeof rows)[number]) => row.value.at).join(), page.note];
-    };
-    for (const index of ["date", "text", undefined]) {
-      const found = await Promise.all(["equal", "lte", "gte"].map((one) => find(index, one)));
-      expect(found.map(([keys]) => keys)).toEqual(["1,2", "0,1,2", "1,2,3"]);
-    }
-    expect(await find("date", "gte", "0")).toEqual(["1", expect.stringContaining("Only exactly")]);
-  });
-
   it("refuses a blank key, and gives no advice about a shell", async () => {
     const add = async (key: string, json: string) =>
       text(await post(url, "edit", { table: "drafts", key, text: json }));
@@ -259,6 +233,43 @@ describe("the data pages in Chromium", () => {
     await expectKeys(page, ['"140"']);
     await waitFor(page, "#rows", /"team".*0n/);
     await waitFor(page, "#note", "whole day in UTC");
+  });
+
+  it("finds rows whatever the last row holds, and keeps the search and the page", async () => {
+    const paidAt = new Date("2030-01-10T12:00:00Z");
+    const rows = Array.from({ length: 60 }, (_, at) => ({ status: "paid", paidAt, at }));
+    const edits = [...rows, { status: "2030" }, { status: "pending", note: emoji }];
+    await admin.edit(
+      edits.map((value, at) => ({ table: "orders", key: ["acme", `order-${100 + at}`], value })),
+    );
+    const page = await open(url);
+    await page.goto(`${url}#page=tables&table=orders`);
+    await page.getByLabel("Key").fill('["acme","order-16');
+    await click(page, "Find");
+    await expectKeys(page, ['["acme","order-160"]', '["acme","order-161"]']);
+    expect(await page.locator("#rows code").last().textContent()).toBe(`"${shownEmoji}"`);
+    await page.getByLabel("Index").selectOption("By status");
+    await page.getByLabel("status").fill("2030");
+    await click(page, "Find");
+    await expectKeys(page, ['["acme","order-160"]']);
+    await page.getByLabel("status").fill("paid");
+    await page.getByLabel("paidAt").fill("2030-01-10");
+    await click(page, "Find");
+    await click(page, "Next");
+    await waitFor(page, "#rows", "order-159");
+    await page.reload();
+    await waitFor(page, "#rows tr:first-child", "order-150");
+    expect(await page.getByLabel("paidAt").inputValue()).toBe("2030-01-10");
+    expect(await page.getByLabel("Index").inputValue()).toBe("status");
+    await page.setViewportSize({ width: 730, height: 720 });
+    await page.getByText("System tables").click();
+    const list = await page.locator(".list").boundingBox();
+    const link = await page.getByRole("link", { name: /^orders/ }).boundingBox();
+    expect(Number(link?.y) + Number(link?.height) - Number(list?.y)).toBeLessThan(170);
+    await expectFit(page, "search");
+    await page.evaluate("history.go(-2)");
+    await expectKeys(page, ['["acme","order-160"]']);
+    expect(await page.getByLabel("status").inputValue()).toBe("2030");
   });
 
   it("edits and deletes a row only if it has not changed", async () => {
@@ -350,6 +361,9 @@ describe("the data pages in Chromium", () => {
     await page.goto(`${url}#page=timers&command=remind`);
     await waitFor(page, "#timers", "Run now");
     await expectFit(page, "timers");
+    await page.locator("#timers .link").click();
+    await expectEscaped(page, "dialog pre");
+    await click(page, "Close");
     await click(page, "Run now");
     await expect.poll(() => admin.get("notes", ["reminder", 1])).toMatchObject({ value: markup });
   });

@@ -18,12 +18,12 @@ const base = defineStore({
   tables: {
     users: table<User>().unique("email", ["email"]).index("plan", ["plan", "joined"]),
     sessions: table<unknown>({ ttlMs: 60_000_000 }),
-    prices: table<number, number>(),
     drafts: table<number>(),
     labels: table<number>(),
-    visits: table<{ at: number; date: Date; text: string }>()
-      .index("date", ["date", "at"])
-      .index("text", ["text"]),
+    orders: table<{ status: string; paidAt?: Date; note?: string }, [string, string]>().index(
+      "status",
+      ["status", "paidAt"],
+    ),
     notes: table<unknown, [string, number]>(),
   },
   commands: {

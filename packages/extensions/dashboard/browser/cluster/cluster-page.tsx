@@ -79,7 +79,7 @@ export function ClusterPage({ state }: { readonly state: DashboardState }) {
 }
 
 function renderMember(member: MemberRow, index: number) {
-  const { id, role, problems, connectionError } = member;
+  const { id, role, problems, isCheckingFiles, connectionError } = member;
   const notes = problems.map((one) => (one.reason === "alarm" ? "Alarm raised." : one.message));
   if (role === "down") notes.push("Not responding");
   return (
@@ -100,7 +100,7 @@ function renderMember(member: MemberRow, index: number) {
       <td class="number">{member.disk === null ? "–" : formatBytes(member.disk.directoryBytes)}</td>
       <td>{member.disk === null ? "–" : <Disk {...member.disk} />}</td>
       <td class={`state ${role === "down" ? "bad" : notes.length > 0 ? "warn" : "good"}`}>
-        <div>{[...new Set(notes)].join(" ") || "OK"}</div>
+        <div>{[...new Set(notes)].join(" ") || (isCheckingFiles ? "Checking files" : "OK")}</div>
         {connectionError !== null && <small>{connectionError}</small>}
       </td>
     </tr>
@@ -179,8 +179,8 @@ function Charts({ samples, members, events }: DashboardState) {
       <Chart
         {...shared}
         id="lag"
-        title="Replication lag"
-        unit="log entries"
+        title="Lag"
+        unit="log entries not applied"
         figure={slowest?.lag}
         note={slowest?.lag ? `node ${slowest.id}` : ""}
         series={members.map(({ id }) => samples.map((sample) => sample.lag[id] ?? null))}

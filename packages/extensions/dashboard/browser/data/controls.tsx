@@ -2,8 +2,8 @@ import type { ComponentChildren, RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { getMessage } from "../shared/format.ts";
 import { useEventValue } from "../shared/use-poll.ts";
-import { type Route, toHref } from "./route.ts";
-import { reveal, revealLines } from "./value.tsx";
+import { navigate, type Route, toHref } from "./route.ts";
+import { formatJson, reveal, revealLines } from "./value.tsx";
 
 export function Failure({ error }: { readonly error: string | undefined }) {
   if (error === undefined) return null;
@@ -150,6 +150,23 @@ export function Drawer(props: {
   );
 }
 
+/** A drawer with the whole of a value that its list shortens. */
+export function ValueDrawer(props: {
+  readonly title: string;
+  readonly label: string;
+  readonly value: unknown;
+  readonly onClose: () => void;
+}) {
+  return (
+    <Drawer title={props.title} onClose={props.onClose}>
+      <div>
+        <h3>{props.label}</h3>
+        <pre>{props.value === undefined ? "None" : formatJson(props.value)}</pre>
+      </div>
+    </Drawer>
+  );
+}
+
 /** A row that opens its details. Its first cell is a button, for the keyboard. */
 export function OpenableRow(props: {
   readonly label: string;
@@ -176,24 +193,35 @@ export function OpenableRow(props: {
 interface Paging {
   readonly cursor: string | undefined;
   readonly cursors: readonly string[];
-  readonly setCursors: (cursors: readonly string[]) => void;
+  /** Returns the route of the page at the last of these cursors. */
+  readonly toRoute: (cursors: readonly string[]) => Route;
 }
 
-/** @param id - Identifies the selection. A new one starts at its first page. */
-export function usePaging(id = ""): Paging {
-  const [state, setState] = useState<{ id: string; cursors: readonly string[] }>();
-  const cursors = state?.id === id ? state.cursors : [];
-  return { cursor: cursors.at(-1), cursors, setCursors: (next) => setState({ id, cursors: next }) };
+/**
+ * Reads the cursors from the route, so that a reload keeps the page.
+ * @param shown - What the page has selected. If the route names something else, such as a table
+ *   that no longer exists, its cursors do not apply.
+ */
+export function getPaging(route: Route, shown: Route = {}): Paging {
+  const isShown = Object.entries(shown).every(([name, value]) => route[name] === value);
+  const cursors = isShown && route.after ? route.after.split(" ") : [];
+  const toRoute = (next: readonly string[]): Route => ({
+    ...route,
+    ...shown,
+    after: next.join(" ") || undefined,
+  });
+  return { cursor: cursors.at(-1), cursors, toRoute };
 }
 
 /** Returns to the previous page when the last one has become empty. */
 export function Pager(
   props: Paging & { items: readonly unknown[] | undefined; next: string | undefined },
 ) {
-  const { cursors, setCursors, items, next } = props;
+  const { cursors, toRoute, items, next } = props;
   useLayoutEffect(() => {
+    // The empty page leaves the history, because Back would otherwise return here at once.
     if (items?.length === 0 && next === undefined && cursors.length > 0)
-      setCursors(cursors.slice(0, -1));
+      location.replace(toHref(toRoute(cursors.slice(0, -1))));
   });
   if (cursors.length === 0 && next === undefined) return null;
   return (
@@ -202,14 +230,14 @@ export function Pager(
       <button
         type="button"
         disabled={cursors.length === 0}
-        onClick={() => setCursors(cursors.slice(0, -1))}
+        onClick={() => navigate(toRoute(cursors.slice(0, -1)))}
       >
         Previous
       </button>
       <button
         type="button"
         disabled={next === undefined}
-        onClick={() => setCursors([...cursors, next as string])}
+        onClick={() => navigate(toRoute([...cursors, next as string]))}
       >
         Next
       </button>

@@ -1,12 +1,14 @@
+import { useState } from "preact/hooks";
+import type { LockClaim } from "../../src/index.ts";
 import { formatDuration } from "../shared/format.ts";
 import { Grid } from "../shared/grid.tsx";
 import { useRead, useRows } from "./api.ts";
-import { Empty, Failure, Pager, usePaging } from "./controls.tsx";
+import { Empty, Failure, getPaging, OpenableRow, Pager, ValueDrawer } from "./controls.tsx";
 import { type PageProps, toHref } from "./route.ts";
 import { getFields, reveal, Time, Value } from "./value.tsx";
 
-export function CronPage({ store }: PageProps) {
-  const paging = usePaging();
+export function CronPage({ route, store }: PageProps) {
+  const paging = getPaging(route);
   const { data, error } = useRows({
     table: "cronJobs",
     terms: [],
@@ -46,8 +48,9 @@ export function CronPage({ store }: PageProps) {
   );
 }
 
-export function LocksPage() {
-  const paging = usePaging();
+export function LocksPage({ route }: PageProps) {
+  const paging = getPaging(route);
+  const [opened, setOpened] = useState<Pick<LockClaim, "name" | "value">>();
   const { data, error } = useRead("locks", { cursor: paging.cursor });
   const headings = ["Name", "Kind", "State", "#Lease", "#Lease TTL", "#Fencing token", "Value"];
   return (
@@ -55,10 +58,11 @@ export function LocksPage() {
       <Failure error={error} />
       <Grid id="locks" headings={headings}>
         {data?.claims.map(({ name, kind, position, token, lease, value }) => (
-          <tr key={`${position} ${name}`}>
-            <td>
-              <span class="key">{reveal(name)}</span>
-            </td>
+          <OpenableRow
+            key={`${position} ${name}`}
+            label={name}
+            onOpen={() => setOpened({ name, value })}
+          >
             <td>{reveal(kind)}</td>
             <td>
               <span class={token ? "badge good" : "badge"}>{token ? "holding" : "waiting"}</span>
@@ -67,11 +71,19 @@ export function LocksPage() {
             <td class="number">{formatDuration(lease?.ttlMs ?? null)}</td>
             <td class="number">{token || "–"}</td>
             <td class="wide">{value !== "" && <Value value={value} />}</td>
-          </tr>
+          </OpenableRow>
         ))}
       </Grid>
       <Empty items={data?.claims}>No lock is held.</Empty>
       <Pager {...paging} items={data?.claims} next={data?.cursor} />
+      {opened && (
+        <ValueDrawer
+          title={opened.name}
+          label="Value"
+          value={opened.value}
+          onClose={() => setOpened(undefined)}
+        />
+      )}
     </section>
   );
 }

@@ -8,10 +8,10 @@ import {
   Drawer,
   Empty,
   Failure,
+  getPaging,
   NavLink,
   OpenableRow,
   Pager,
-  usePaging,
 } from "./controls.tsx";
 import { navigate, type PageProps, type Route } from "./route.ts";
 import { formatJson, reveal, revealLines, Time, Value } from "./value.tsx";
@@ -79,15 +79,16 @@ function JobList({ route, store, type }: PageProps & { readonly type: JobType })
   const { name, counts } = type;
   const [firstState] = useState(stateNames.find((one) => counts[one] > 0) ?? "waiting");
   const state = stateNames.find((one) => one === route.state) ?? firstState;
-  const paging = usePaging(state);
+  const paging = getPaging(route, { type: name, state });
   const { data, error } = useRead("jobs", { name, state, cursor: paging.cursor });
   const [, timeHeading, timeField] = states[state];
   const isCompleted = state === "completed";
   const headings = ["Id", "#Attempts", timeHeading, isCompleted ? "Result" : "Input", ""];
   const selection = { page: "jobs", type: name, state };
+  const here = paging.toRoute(paging.cursors);
   return (
     <section class="stack">
-      <TypeHeader route={selection} type={type} mayEdit={store.mayEdit} />
+      <TypeHeader route={here} type={type} mayEdit={store.mayEdit} />
       <nav id="states" class="tabs">
         {stateNames.map((one) => (
           <NavLink
@@ -109,7 +110,7 @@ function JobList({ route, store, type }: PageProps & { readonly type: JobType })
             <OpenableRow
               key={job.id}
               label={job.id}
-              onOpen={() => navigate({ ...selection, job: job.id })}
+              onOpen={() => navigate({ ...here, job: job.id })}
             >
               <td class="number">{job.attempts}</td>
               <td>

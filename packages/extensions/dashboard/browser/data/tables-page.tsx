@@ -1,11 +1,11 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import type { RowQuery, ShownRow } from "../../src/index.ts";
+import type { ShownRow } from "../../src/index.ts";
 import { formatBytes, formatCompact, formatCount } from "../shared/format.ts";
 import { usePoll } from "../shared/use-poll.ts";
 import { type Output, read, useRows } from "./api.ts";
-import { Empty, Failure, NavLink, OpenableRow, Pager, usePaging } from "./controls.tsx";
-import { Lookup, type Table } from "./lookup.tsx";
-import type { PageProps } from "./route.ts";
+import { Empty, Failure, getPaging, NavLink, OpenableRow, Pager } from "./controls.tsx";
+import { Lookup, readQuery, type Table, toRoute } from "./lookup.tsx";
+import { navigate, type PageProps, type Route } from "./route.ts";
 import { RowEditor } from "./row-editor.tsx";
 import { getFields, reveal, shorten, Time, Value } from "./value.tsx";
 
@@ -19,6 +19,7 @@ export function TablesPage({ route, store }: PageProps) {
   const own = store.tables.filter(({ isSystem }) => !isSystem);
   const table = store.tables.find(({ name }) => name === route.table) ?? own[0];
   const [sizes, setSize] = useSizes(own.map(({ name }) => name));
+  const [isOpen, setIsOpen] = useState(table?.isSystem === true);
   const renderLink = ({ name }: Table) => (
     <NavLink
       key={name}
@@ -32,18 +33,17 @@ export function TablesPage({ route, store }: PageProps) {
   return (
     <div class="split">
       <section class="list">
-        <nav id="tables">
-          {own.map(renderLink)}
-          <details>
-            <summary>System tables</summary>
-            {store.tables.filter(({ isSystem }) => isSystem).map(renderLink)}
-          </details>
-        </nav>
+        <nav id="tables">{own.map(renderLink)}</nav>
+        <details open={isOpen} onToggle={(event) => setIsOpen(event.currentTarget.open)}>
+          <summary>System tables</summary>
+          <nav>{store.tables.filter(({ isSystem }) => isSystem).map(renderLink)}</nav>
+        </details>
       </section>
       {table && (
         <TableView
           key={table.name}
           table={table}
+          route={route.table === table.name ? route : { page: "tables" }}
           mayEdit={store.mayEdit && !table.isReadOnly}
           onSize={(size) => setSize(table.name, size)}
         />
@@ -72,14 +72,14 @@ function useSize(table: string, index: string | undefined): Output<"measure"> | 
 
 function TableView(props: {
   readonly table: Table;
+  readonly route: Route;
   readonly mayEdit: boolean;
   readonly onSize: (size: Output<"measure">) => void;
 }) {
-  const { table, mayEdit } = props;
-  const initial: RowQuery = { table: table.name, terms: [], operator: "prefix", reverse: false };
-  const [query, setQuery] = useState(initial);
+  const { table, route, mayEdit } = props;
+  const query = readQuery(route, table);
   const [opened, setOpened] = useState<{ row?: ShownRow }>();
-  const paging = usePaging(JSON.stringify(query));
+  const paging = getPaging(route, { table: table.name });
   const { data, error } = useRows({ ...query, cursor: paging.cursor });
   const size = useSize(table.name, query.index);
   useEffect(() => {
@@ -103,9 +103,9 @@ function TableView(props: {
           </button>
         )}
       </div>
-      <Lookup table={table} query={query} onChange={setQuery} />
+      <Lookup table={table} query={query} onChange={(next) => navigate(toRoute(next))} />
       <Failure error={error} />
-      {data?.note && <small id="note">{data.note}</small>}
+      {data?.note && <small id="note">{reveal(data.note)}</small>}
       {data && <Rows rows={data.rows} onOpen={(row) => setOpened({ row })} />}
       {error === undefined && (
         <Empty items={data?.rows}>{query.terms.length > 0 ? "No row matches." : "No rows."}</Empty>

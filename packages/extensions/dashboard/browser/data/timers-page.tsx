@@ -1,8 +1,18 @@
+import { useState } from "preact/hooks";
 import { formatCompact } from "../shared/format.ts";
 import { Grid } from "../shared/grid.tsx";
 import { type Output, useRead, write } from "./api.ts";
-import { Action, Empty, Failure, NavLink, Pager, usePaging } from "./controls.tsx";
-import type { PageProps } from "./route.ts";
+import {
+  Action,
+  Empty,
+  Failure,
+  getPaging,
+  NavLink,
+  OpenableRow,
+  Pager,
+  ValueDrawer,
+} from "./controls.tsx";
+import type { PageProps, Route } from "./route.ts";
 import { reveal, Time, Value } from "./value.tsx";
 
 const labels = { retry: "Run now", cancel: "Cancel", pause: "Pause", resume: "Resume" };
@@ -31,16 +41,19 @@ export function TimersPage({ route, store }: PageProps) {
               ))}
             </nav>
           </section>
-          <TimerList key={current.command} {...current} mayEdit={store.mayEdit} />
+          <TimerList key={current.command} {...current} route={route} mayEdit={store.mayEdit} />
         </div>
       )}
     </>
   );
 }
 
-function TimerList(props: Output<"timerCommands">[number] & { readonly mayEdit: boolean }) {
+function TimerList(
+  props: Output<"timerCommands">[number] & { readonly route: Route; readonly mayEdit: boolean },
+) {
   const { command, isPaused, isProtected } = props;
-  const paging = usePaging();
+  const paging = getPaging(props.route, { command });
+  const [opened, setOpened] = useState<{ title: string; value: unknown }>();
   const { data, error } = useRead("timers", { command, cursor: paging.cursor });
   const renderAction = (action: keyof typeof labels, target: string | undefined) =>
     props.mayEdit &&
@@ -63,10 +76,11 @@ function TimerList(props: Output<"timerCommands">[number] & { readonly mayEdit: 
       <Failure error={error} />
       <Grid id="timers" headings={["Key", "Due", "#Attempts", "Input", ""]}>
         {data?.timers.map(({ key, dueAt, attempts, input }, index) => (
-          <tr key={key ?? index}>
-            <td>
-              <span class="key">{reveal(key ?? "–")}</span>
-            </td>
+          <OpenableRow
+            key={key ?? index}
+            label={key ?? "–"}
+            onOpen={() => setOpened({ title: `Timer ${key ?? command}`, value: input })}
+          >
             <td>
               <Time time={dueAt} isShort />
             </td>
@@ -78,11 +92,12 @@ function TimerList(props: Output<"timerCommands">[number] & { readonly mayEdit: 
               {renderAction("retry", key)}
               {renderAction("cancel", key)}
             </td>
-          </tr>
+          </OpenableRow>
         ))}
       </Grid>
       <Empty items={data?.timers}>No timer is pending.</Empty>
       <Pager {...paging} items={data?.timers} next={data?.cursor} />
+      {opened && <ValueDrawer {...opened} label="Input" onClose={() => setOpened(undefined)} />}
     </section>
   );
 }

@@ -7,12 +7,19 @@ const toEscape = (text: string): string =>
   text.replace(/[\s\S]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /**
+ * A character that may be invisible, or else, in the first group, an emoji that contains joiners,
+ * tags or a variation selector. The lookahead spares other text the long list of emoji.
+ */
+const invisible =
+  /((?=\p{Emoji}\p{Emoji_Modifier}?[\ufe0f\u200d\u{e0020}-\u{e007f}])(?:\p{Emoji_Presentation}\ufe0f(?!\u200d)|\p{RGI_Emoji}))|(?![ \n])[\p{Cc}\p{Cf}\p{Cs}\p{Z}\p{Default_Ignorable_Code_Point}]/gv;
+
+/**
  * Escapes the characters with which a text could imitate another: invisible ones, unusual spaces,
- * and accents that also have a composed form. Keeps line feeds and indentation.
+ * and accents that also have a composed form. Keeps emoji, line feeds and indentation.
  */
 export const revealLines = (text: string): string =>
   text
-    .replace(/(?![ \n])[\p{Cc}\p{Cf}\p{Cs}\p{Z}\p{Default_Ignorable_Code_Point}]/gu, toEscape)
+    .replace(invisible, (all, emoji: string | undefined) => emoji ?? toEscape(all))
     .replace(/(\P{M})(\p{M}+)/gu, (all, base: string, marks: string) =>
       all === all.normalize() ? all : base + toEscape(marks),
     );
@@ -48,8 +55,14 @@ function summarize(value: unknown): [kind: string, text: string] {
   return ["object", JSON.stringify(value)];
 }
 
-export const shorten = (text: string): string =>
-  text.length > maxCellChars ? `${text.slice(0, maxCellChars)}…` : text;
+const segmenter = new Intl.Segmenter();
+
+/** Cuts between two graphemes, because a part of an emoji would show as an escape. */
+export function shorten(text: string): string {
+  if (text.length <= maxCellChars) return text;
+  const end = segmenter.segment(text.slice(0, maxCellChars + 2)).containing(maxCellChars)?.index;
+  return `${text.slice(0, end || maxCellChars)}…`;
+}
 
 /** Shows the start of a value, in the color of its type. */
 export function Value({ value }: { readonly value: unknown }) {

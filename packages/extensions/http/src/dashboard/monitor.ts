@@ -153,14 +153,16 @@ function toRow(
   const last = known.find((other) => other.id === id);
   const findIn = (view: NodeStatus | undefined) => view?.members.find((member) => member.id === id);
   const isLearner = findIn(leader ?? last)?.membership === "learner";
-  // A new leader reports a match index of 0 until the member has responded to it.
-  const replicated = findIn(leader)?.matchIndex || (last?.commitIndex ?? null);
-  const committed = leader?.commitIndex ?? getCommitIndex(known);
+  // A member that has never responded has applied at most what the leader has sent it. A new leader
+  // reports a match index of 0 until the member has responded to it.
+  const applied = last?.appliedIndex ?? (findIn(leader)?.matchIndex || null);
   const problems = status === null ? [] : findProblems(status);
   const pendingVote = findIn(leader)?.pendingVote;
   if (pendingVote) problems.push({ reason: "recovering", message: pendingVote.message });
   const files = status?.files;
-  if (files?.isComplete === false)
+  // After a start, a member is incomplete until it has compared its copies with the leader's list.
+  const isCheckingFiles = files?.isComplete === false && files.missingCount === 0;
+  if (files?.isComplete === false && !isCheckingFiles)
     problems.push({
       reason: "recovering",
       message: `Missing files: ${files.missingCount}. Lost files: ${files.lostCount}.`,
@@ -175,10 +177,12 @@ function toRow(
     stateVersion: last?.stateVersion ?? null,
     term: last?.term ?? null,
     appliedIndex: last?.appliedIndex ?? null,
-    lag: replicated === null ? null : Math.max(0, committed - replicated),
+    lag:
+      applied === null || leader === undefined ? null : Math.max(0, leader.commitIndex - applied),
     disk: last?.disk ?? null,
     ...(last?.isBackupPerNode && { lastBackupAt: last.lastBackupAt }),
     problems,
+    isCheckingFiles,
     connectionError: responding.map((view) => findIn(view)?.connectionError).find(Boolean) ?? null,
   };
 }
