@@ -1,8 +1,10 @@
 import { inspect } from "node:util";
 import { noopLogger } from "@octopii/common";
-import { startCluster } from "@octopii/test-helpers/simulated-cluster";
-import { describe, expect, it, vi } from "vitest";
-import { cloneState, defineStateMachine, type Migration } from "../../src/index.ts";
+import { runContained } from "@octopii/machine-common";
+import { type ClusterSettings, startCluster } from "@octopii/test-helpers/simulated-cluster";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { CoreError, cloneState, defineStateMachine, type Migration } from "../../src/index.ts";
+import { Executor } from "../../src/replication/executor/executor.ts";
 
 type Run = (state: Record<string, never>) => unknown;
 
@@ -348,10 +350,15 @@ it("runs no call of an older version that needs a higher release", async () => {
 describe("on the only voter", () => {
   const from = { count: 1 };
 
-  async function deploy(convert: (state: typeof from) => unknown) {
+  async function deploy(
+    convert: (state: typeof from) => unknown,
+    settings: ClusterSettings = {},
+    beforeRestart?: () => void,
+  ) {
     const old = define(from);
-    const cluster = await startCluster(old.create, { size: 1 });
+    const cluster = await startCluster(old.create, { size: 1, ...settings });
     await cluster.run(old.client(cluster.node(1)).all());
+    beforeRestart?.();
     const next = define(from, { from, run: convert });
     await cluster.restart(1, next.create);
     await cluster.world.runFor(3_000);
@@ -387,5 +394,35 @@ describe("on the only voter", () => {
     await world.runFor(12_000);
     expect(await run(next.client(node(1)).all())).toEqual({ count: 2 });
     expect(node(1).status().alarms).toEqual([]);
+  });
+
+  it("stops a migration at the time limit of a trial, which changes nothing", async () => {
+    const convert = (state: typeof from) => {
+      state.count = 2;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+    };
+    const settings = { options: { requestTimeoutMs: 100 }, dependencies: { runContained } };
+    const { run, node, restart, old } = await deploy(convert, settings);
+    expect(node(1).status()).toMatchObject({
+      cannotUseState: true,
+      alarms: [{ type: "deployStuck", message: expect.stringContaining("within 300 ms") }],
+    });
+    const client = old.client(await restart(1, old.create));
+    expect(await run(client.all(undefined, { timeoutMs: 10_000 }))).toEqual({ count: 1 });
+  });
+
+  it("becomes ready through a trial if it cannot commit, and migrates later", async () => {
+    const propose = vi.spyOn(Executor.prototype, "proposeMigration");
+    onTestFinished(() => propose.mockRestore());
+    const refuse = () => propose.mockRejectedValue(new CoreError("OCTOPII_UNAVAILABLE", "refused"));
+    const convert = vi.fn(({ count }: typeof from) => ({ count: 10 * count }));
+    const { run, node, next } = await deploy(convert, {}, refuse);
+    expect(propose.mock.settledResults.at(-1)?.type).toBe("rejected");
+    expect(node(1).status().cannotUseState).toBeUndefined();
+    expect(convert).toHaveBeenCalledOnce();
+
+    propose.mockRestore();
+    expect(await run(next.client(node(1)).all())).toEqual({ count: 10 });
+    expect(convert).toHaveBeenCalledTimes(2);
   });
 });
