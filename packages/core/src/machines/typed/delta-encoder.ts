@@ -16,8 +16,8 @@ const heads = {
 } as const;
 /** RFC 8746 §2. */
 const uint8ArrayTag = 64;
-/** CBOR numbers these from 20 on (RFC 8949 §3.3). */
-const simpleValues: readonly unknown[] = [false, true, null, undefined];
+/** RFC 8949 §3.3. */
+const simpleValues = { false: 20, true: 21, null: 22, undefined: 23 } as const;
 /** The longest item without content is a float of 9 bytes, after a date's tag. */
 const maxHeadBytes = 10;
 /** Larger than almost all entries and parts of a snapshot. */
@@ -73,11 +73,10 @@ export class DeltaEncoder {
     if (!this.#hasRoom(0)) return false;
     if (typeof value === "string") return this.#writeAscii(value) || this.#writeText(value);
     if (typeof value === "number") this.#writeNumber(value);
-    else if (Array.isArray(value)) {
-      if (depth === maxDepth) return false;
-      this.#writeHead(heads.array, value.length);
-      for (const item of value) if (!this.#write(item, depth + 1)) return false;
-    } else if (value instanceof Uint8Array) return this.#writeBytes(value);
+    else if (typeof value === "boolean")
+      this.#writeHead(heads.simple, value ? simpleValues.true : simpleValues.false);
+    else if (Array.isArray(value)) return this.#writeArray(value, depth);
+    else if (value instanceof Uint8Array) return this.#writeBytes(value);
     else if (value instanceof NativeDate) {
       const seconds = value.getTime() / 1_000;
       // The seconds of an invalid or very distant date would be decoded as another date.
@@ -87,24 +86,35 @@ export class DeltaEncoder {
     } else if (value instanceof TemporalText) {
       this.#writeHead(heads.tag, value.tag);
       return this.#write(value.text, depth);
-    } else if (simpleValues.includes(value))
-      this.#writeHead(heads.simple, 20 + simpleValues.indexOf(value));
+    } else if (value === null) this.#writeHead(heads.simple, simpleValues.null);
+    else if (value === undefined) this.#writeHead(heads.simple, simpleValues.undefined);
     else return false;
     return true;
   }
 
+  #writeArray(items: readonly unknown[], depth: number): boolean {
+    if (depth === maxDepth) return false;
+    this.#writeHead(heads.array, items.length);
+    for (const item of items) if (!this.#write(item, depth + 1)) return false;
+    return true;
+  }
+
   #writeAscii(text: string): boolean {
-    if (text.length > maxShortLength || !this.#hasRoom(text.length)) return false;
+    const { length } = text;
+    if (length > maxShortLength || !this.#hasRoom(length)) return false;
     const start = this.#end;
-    this.#writeHead(heads.text, text.length);
+    this.#writeHead(heads.text, length);
+    const buffer = this.#buffer;
+    const offset = this.#end;
     let allBits = 0;
-    for (let at = 0; at < text.length; at++) {
-      const code = text.charCodeAt(at);
+    for (let at = 0; at < length; at++) {
+      // V8 has many representations of strings, so looking up the method on each one is slow.
+      const code = String.prototype.charCodeAt.call(text, at);
       allBits |= code;
-      this.#buffer[this.#end + at] = code;
+      buffer[offset + at] = code;
     }
     const isAscii = allBits < 0x80;
-    this.#end = isAscii ? this.#end + text.length : start;
+    this.#end = isAscii ? offset + length : start;
     return isAscii;
   }
 
