@@ -23,14 +23,13 @@ const sections = {
   Transports: "packages/interfaces/src/transport.ts",
   Certificates: "packages/certificates/",
   Testing: "packages/testkit/testing/",
-  Alarms: alarmsPath,
 };
 
 const introduction = `---
 outline: 2
 ---
 
-# Errors and alarms
+# Errors
 
 <!-- Generated from docstrings by "pnpm -C tools docs:errors". Do not edit. -->
 
@@ -45,8 +44,7 @@ A browser receives [the errors of live queries](../store/live-queries.md#errors)
 An error's \`outcome\` says whether a retry is safe. After \`failed\`, the call had no effect. After
 \`unknown\`, it may have had one, so retry it only if it is idempotent.
 
-An [alarm](#alarms) stays in \`octopii status\` until its cause is gone. The
-[runbooks](../operate/alerts.md) have the longer procedures.`;
+The alarms of \`octopii status\` have [runbooks](../operate/alerts.md#find-the-cause).`;
 
 /** An error code or an alarm, and the file that documents it. */
 interface Entry {
@@ -87,12 +85,15 @@ function findSection({ path, name }: Entry): string {
   return section[0];
 }
 
-/** Gives each entry a heading, so that links and the search lead to it. */
+/**
+ * Gives each error code a heading, so that links and the search lead to it. The alarms are left
+ * out, because the runbooks describe them.
+ */
 export function renderErrorPage(entries: readonly Entry[]): Promise<string> {
   const blocks = Object.keys(sections).flatMap((title) => [
     `## ${title}`,
     ...entries
-      .filter((entry) => findSection(entry) === title)
+      .filter((entry) => entry.path !== alarmsPath && findSection(entry) === title)
       .map(({ name, meaning, remedy }) => `### \`${name}\`\n\n${meaning} **Remedy:** ${remedy}`),
   ]);
   return formatMarkdown([introduction, ...blocks].join("\n\n"));

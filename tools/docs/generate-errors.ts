@@ -1,4 +1,4 @@
-/** `pnpm -C tools docs:errors`: writes the page of error codes and alarms. */
+/** `pnpm -C tools docs:errors`: writes the page of error codes. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryRoot } from "../shared/root.ts";
@@ -6,4 +6,4 @@ import { errorPagePath, parseEntries, readSources, renderErrorPage } from "./err
 
 const entries = parseEntries(readSources());
 writeFileSync(join(repositoryRoot, errorPagePath), await renderErrorPage(entries));
-console.log(`Wrote ${entries.length} entries to ${errorPagePath}`);
+console.log(`Wrote ${errorPagePath}`);

@@ -26,12 +26,14 @@ it("has exactly one entry for each error code in the sources", () => {
   expect(documented.sort()).toEqual([...used].filter((name) => !variable.test(name)).sort());
 });
 
-it("has exactly one entry for each alarm", () => {
+it("has exactly one docstring and a runbook for each alarm", () => {
   const declarations = findAll(sources.get(alarmsPath), /AlarmOf<[^>]+/g);
   const types = declarations.flatMap((text) => findAll(text, /(?<=")\w+(?=")/g));
   const documented = entries.filter(({ path }) => path === alarmsPath).map(({ name }) => name);
   expect(documented).toContain("diskLow");
   expect(documented.sort()).toEqual(types.sort());
+  const runbooks = readText("docs/operate/alerts.md");
+  expect(types.filter((type) => !runbooks.includes(`\`${type}\``))).toEqual([]);
 });
 
 it("reads a wrapped item, and does not count one without a remedy", () => {
