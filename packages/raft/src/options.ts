@@ -52,7 +52,10 @@ export interface RaftOptions {
    * cause back-pressure this way. The default grows to `maxEntryBytes` if that is more.
    */
   readonly maxUncommittedBytes?: number;
-  /** The maximum data bytes in one entry. Raise it on every member before one exceeds 64 MiB. */
+  /**
+   * The maximum data bytes in one entry. Before you propose an entry above 64 MiB, raise this on
+   * every member.
+   */
   readonly maxEntryBytes?: number;
   /**
    * The size of the cache of recent entries, counting 256 bytes of overhead each. Entries that are

@@ -39,6 +39,9 @@ export interface QuicTransportDependencies extends TransportDependencies {
  *
  * One key may encrypt 2^23 packets. After 2^20, a connection repeats its TLS handshake and moves
  * its streams to the new keys, without an interruption. Both ends must support that.
+ *
+ * A closed port is not refused, so the dial times out. Workers of `node:cluster` cannot share a UDP
+ * port. A connection keeps about 16 bytes for each stream that it has had, until it closes.
  * @throws RangeError that lists every invalid option.
  */
 export function createQuicTransport(

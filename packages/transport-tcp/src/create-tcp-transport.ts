@@ -8,6 +8,9 @@ import { TcpTransport } from "./tcp-transport.ts";
 /**
  * Creates a transport over TCP with mutual TLS 1.3. No socket is opened until `listen()` or
  * `connect()` is called.
+ *
+ * On a Unix socket, `listen()` replaces the file of a crashed process. That is not atomic, so
+ * processes that may start on one path at once need a lock.
  * @throws RangeError that lists every invalid option.
  */
 export function createTcpTransport(

@@ -119,6 +119,9 @@ export interface Files {
    *
    * A purge deletes an unused upload as soon as `graceMs` has passed. A record that refers to a
    * lost and deleted upload can still be edited.
+   *
+   * A command that adds a reference without a file fails. Before the cluster's first upload, a
+   * typed machine checks only strings that are exactly a reference, and a store checks none.
    * @throws {CoreError} as {@link put} does, or `STATE_MACHINE_MISMATCH` if the cluster runs a
    *   hand-written state machine.
    */

@@ -11,7 +11,10 @@ export interface Change<Value = unknown, K extends Key = Key> {
    */
   readonly modRevision: number;
   readonly key: K;
-  /** Undefined if the row was deleted, or has expired. */
+  /**
+   * Undefined if the row was deleted, or has expired. An expiry is reported when the leader deletes
+   * the row, about 100 ms later, and so not at all if a command overwrites the row first.
+   */
   readonly value: Value | undefined;
 }
 
