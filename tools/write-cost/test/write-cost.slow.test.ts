@@ -32,8 +32,8 @@ const callingFollowerIo = { ...followerIo, writes: 2 };
  * the acknowledgements of nearly every command also take a further Raft step, which has 25 calls.
  */
 const limits: Record<"leader" | "follower", Partial<Limit>> = {
-  leader: { ...servingLeaderIo, calls: 1_965, promises: 13, immediates: 3, copies: 12, rows: 3 },
-  follower: { ...followerIo, calls: 880, promises: 6, immediates: 0, copies: 6, rows: 3 },
+  leader: { ...servingLeaderIo, calls: 1_940, promises: 13, immediates: 3, copies: 12, rows: 3 },
+  follower: { ...followerIo, calls: 870, promises: 6, immediates: 0, copies: 6, rows: 3 },
 };
 
 /**

@@ -28,3 +28,4 @@ export {
   openChunks,
 } from "../node/snapshots/snapshot-chunks.ts";
 export { recoveringIndex, type SnapshotMetadata } from "../types.ts";
+export { encodeMessagesWithLength } from "../wire/message-codec.ts";

@@ -1,3 +1,4 @@
+import { addLengthPrefix } from "@octopii/common";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isWellFormed } from "../../src/core/well-formed.ts";
@@ -7,6 +8,7 @@ import {
   encodeMessages,
   type Message,
 } from "../../src/index.ts";
+import { encodeMessagesWithLength } from "../../src/wire/message-codec.ts";
 import { join, message } from "./generators.ts";
 
 describe("message codec", () => {
@@ -20,6 +22,22 @@ describe("message codec", () => {
       { numRuns: 400 },
     );
     expect(seen.size).toBe(15);
+  });
+
+  it("puts the length before a frame, also before one of several chunks", () => {
+    const envelope = { type: "AppendEntries", group: 0, from: 1, to: 2, term: 1 } as const;
+    // Large data is a chunk of its own, and 2 MB of small data outgrow the writer's buffer.
+    for (const [count, bytes] of [
+      [0, 0],
+      [2, 100_000],
+      [2_000, 1_000],
+    ] as const) {
+      const entry = { index: 1, term: 1, kind: "command", data: new Uint8Array(bytes) } as const;
+      const entries = Array.from({ length: count }, () => entry);
+      const messages = [{ ...envelope, prevLogIndex: 0, prevLogTerm: 0, entries, leaderCommit: 0 }];
+      const expected = Buffer.concat(addLengthPrefix(encodeMessages(messages)));
+      expect(Buffer.concat(encodeMessagesWithLength(messages)).equals(expected)).toBe(true);
+    }
   });
 
   it("encodes large data without copying it", () => {
