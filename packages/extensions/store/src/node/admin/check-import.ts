@@ -40,7 +40,7 @@ export function checkImport(
   const checkRow = (row: ImportRow): ImportCheck => {
     try {
       const outcome = importRow(tx, definition, batch, row);
-      // Rewriting the catalog for each row is slow, and only decides whether a large one still fits.
+      // Rewriting the catalog for each row is slow, and only decides whether a large row fits.
       if (tx.isLarge && mayLackDefaults(batch, outcome)) restartBackfill(tx, row.table);
       const uniqueEntries = listUniqueEntries(view, tx, row);
       // The keys of an export already have the application's types.
@@ -111,7 +111,7 @@ function listUniqueEntries(
 /** Finds the stored keys before and after a new key. */
 class Neighbors {
   readonly #view: ReadTransaction;
-  /** The last range without rows. The keys of a file are often sorted, and then fall into it too. */
+  /** The last range without rows. If a file is sorted, its next keys often fall into it too. */
   #gap: { from: string; to: string; keys: readonly Key[] } = { from: "", to: "", keys: [] };
 
   constructor(view: ReadTransaction) {
