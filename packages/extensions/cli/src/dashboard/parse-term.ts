@@ -101,7 +101,7 @@ export function parseTuple(term: string): (string | number)[] | undefined {
 
 /**
  * Parses the start of a key in JSON, such as `"10` or `["acme","order-10`.
- * @returns The key, and whether its last text is unfinished. Undefined if the term is no such start.
+ * @returns The key, and whether its last text is unfinished. Undefined for any other term.
  */
 export function parseKeyStart(
   term: string,
