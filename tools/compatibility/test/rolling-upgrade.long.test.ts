@@ -204,3 +204,42 @@ it.for(["typed", "store", "lmdb"])(
     await expectRestore(newRelease, await waitForContinuousBackup());
   },
 );
+
+it("stops 0.1.0 at the cursor of a migration with rows", { timeout: 300_000 }, async ({ skip }) => {
+  skip(!baseline.commit.startsWith("0b865103"), "Later releases understand that cursor.");
+  const { root, members } = await createRealCluster();
+  const client = new ReleaseProcess(oldRelease, "client");
+  const secret = await client.call<string>("createSecret", { cluster: "test" });
+
+  /** Node 3 stays down after the first run, which keeps the cluster at a version of 0.1.0. */
+  async function run(
+    release: string,
+    kind: string,
+    use: (node: ReleaseProcess) => Promise<unknown>,
+    ids = [1, 2],
+  ): Promise<void> {
+    const shared = { cluster: "test", members, secret };
+    const start = (id: number) =>
+      startLedger(release, kind, { ...shared, id, directory: join(root, `n${id}`) });
+    const nodes = await Promise.all(ids.map(start));
+    await use(nodes[0] as ReleaseProcess);
+    await Promise.all(nodes.map((node) => node.kill()));
+  }
+
+  // One step converts at most 500 rows, so the first one commits, and a later one fails.
+  const rows = Array.from({ length: 600 }, (_, at) => ({ amount: at + 1, isBroken: at === 550 }));
+  await run(oldRelease, "store", (node) => node.call("append", rows), [1, 2, 3]);
+  await run(newRelease, "store with failing rows", (node) =>
+    expect(node.call("count")).rejects.toThrow("OCTOPII_STORE_MIGRATION_FAILED"),
+  );
+  // These functions have no bug. 0.1.0 fails when it reads the marker as its own progress, of which
+  // a last step needs other fields than an earlier one.
+  for (const kind of ["store with many steps", "store with one step"])
+    await run(oldRelease, kind, (node) =>
+      expect(node.call("count")).rejects.toThrow(/OCTOPII_STORE_MIGRATION_FAILED.*is not iterable/),
+    );
+  await run(newRelease, "store with rows", async (node) => {
+    const converted = rows.map(({ amount }) => ({ amount: 100 * amount }));
+    expect(await node.call("readReplica")).toEqual(converted);
+  });
+});

@@ -31,7 +31,7 @@ const typedLedger = core.defineStateMachine({
   },
 });
 
-const storeLedger = store.defineStore({
+const storeLedger = {
   name: "ledger",
   tables: { rows: store.table(), counts: store.table(), notes: store.table() },
   commands: {
@@ -49,6 +49,30 @@ const storeLedger = store.defineStore({
     count: ({ db }) => db.counts.get("rows") ?? 0,
     read: ({ db }, range) => listNumbers(range).map((number) => db.rows.get(number)),
   },
+};
+
+const toCents = (row) => ({ amount: 100 * row.amount });
+
+/** The form of 0.1.0. It converts the first row again if it gets a cursor that is not its own. */
+function convertInSteps({ db }, cursor) {
+  const from = Number.isInteger(cursor) ? cursor : 0;
+  const to = Math.min(from + 100, db.counts.get("rows"));
+  for (const key of listNumbers({ from, to })) db.rows.set(key, toCents(db.rows.get(key)));
+  return from < to ? to : undefined;
+}
+
+function convertAtOnce({ db }) {
+  for (const { key, value } of db.rows.range()) db.rows.set(key, toCents(value));
+}
+
+function convertUnlessBroken(row) {
+  if (row.isBroken) throw new Error("This row is broken.");
+  return toCents(row);
+}
+
+const createRowsMigration = (convert) => ({
+  from: { rows: store.table() },
+  rows: { rows: convert },
 });
 
 const bindTyped = (target) => ({
@@ -78,8 +102,9 @@ async function startCore(options, stateMachine) {
   return node;
 }
 
-async function startStore(options) {
-  const started = await store.startNode(storeLedger, options);
+async function startStore(options, migration) {
+  const changes = migration && { version: 2, migrations: { 2: migration } };
+  const started = await store.startNode(store.defineStore({ ...storeLedger, ...changes }), options);
   return { ...bindStore(started), node: started.cluster };
 }
 
@@ -94,6 +119,12 @@ export const ledgers = {
     connect: async (options) => bindTyped(await core.connect(options)),
   },
   store: { start: startStore, connect: connectStore },
+  "store with many steps": { start: (options) => startStore(options, convertInSteps) },
+  "store with one step": { start: (options) => startStore(options, convertAtOnce) },
+  "store with failing rows": {
+    start: (options) => startStore(options, createRowsMigration(convertUnlessBroken)),
+  },
+  "store with rows": { start: (options) => startStore(options, createRowsMigration(toCents)) },
   lmdb: {
     async start(options) {
       const { lmdbEngine } = await import("@octopii/store-lmdb");
