@@ -8,6 +8,7 @@ import {
   tableWithUploads,
   unusedUploads,
 } from "./formats/cluster-version-3.ts";
+import { largerFiles, rareFileLimits } from "./formats/cluster-version-4.ts";
 import {
   coreClient,
   coreFiles,
@@ -20,9 +21,12 @@ import {
   storeClientValues,
 } from "./formats/conversations.ts";
 import { coreDirectories } from "./formats/core-directories.ts";
+import { coreFailures, storeFailures } from "./formats/failures.ts";
+import { feedIds } from "./formats/feed-ids.ts";
 import { liveValues } from "./formats/live-values.ts";
 import { memberList } from "./formats/member-list.ts";
 import { memberMessages } from "./formats/member-messages.ts";
+import { halfMigratedRows, halfMigratedStep, migratedMachine } from "./formats/migrations.ts";
 import {
   defineBackedUpNode,
   defineNode,
@@ -42,6 +46,7 @@ import {
   storeBackup,
   storeDirectory,
 } from "./formats/store-directories.ts";
+import { storeUploads } from "./formats/store-uploads.ts";
 import { lmdbValues, storeExport, storeValues } from "./formats/store-values.ts";
 import { transportFrames } from "./formats/transport-frames.ts";
 import { typedMachine } from "./formats/typed-machine.ts";
@@ -53,13 +58,19 @@ const storedFormats: Readonly<Record<string, Format>> = {
   "continuous-backup": continuousBackup,
   "core-directories": coreDirectories,
   "declared-kinds": declaredKinds,
+  "feed-ids": feedIds,
+  "half-migrated-rows": halfMigratedRows,
+  "half-migrated-step": halfMigratedStep,
   "hand-written-node": defineNode(handWrittenTable),
   "hand-written-node-with-directory": defineBackedUpNode(handWrittenTable, "directory"),
+  "larger-files": largerFiles,
   "lmdb-directory": lmdbDirectory,
   "lmdb-values": lmdbValues,
+  "migrated-machine": migratedMachine,
   "node-with-files": defineNode(tableWithFiles),
   "node-with-files-and-bucket": defineBackedUpNode(tableWithFiles, "bucket"),
   "node-with-files-and-directory": defineBackedUpNode(tableWithFiles, "directory"),
+  "node-with-files-and-own-disk": defineBackedUpNode(tableWithFiles, "own disk"),
   "node-with-uploads": defineNode(tableWithUploads),
   "node-with-uploads-and-bucket": defineBackedUpNode(tableWithUploads, "bucket"),
   "ordered-sessions": orderedSessions,
@@ -68,11 +79,13 @@ const storedFormats: Readonly<Record<string, Format>> = {
   "raft-server": raftServer,
   "rare-entries": rareEntries,
   "rare-file-entries": rareFileEntries,
+  "rare-file-limits": rareFileLimits,
   "session-limits": sessionLimits,
   "store-backup": storeBackup,
   "store-catalog": storeCatalog,
   "store-directory": storeDirectory,
   "store-export": storeExport,
+  "store-uploads": storeUploads,
   "store-values": storeValues,
   "typed-node": defineNode(typedTable),
   "typed-node-with-bucket": defineBackedUpNode(typedTable, "bucket"),
@@ -86,6 +99,7 @@ const storedFormats: Readonly<Record<string, Format>> = {
 /** What a release sends. Only the releases that can run beside it must understand that. */
 export const wireFormats: Readonly<Record<string, Format>> = {
   "core-client": coreClient,
+  "core-failures": coreFailures,
   "core-files": coreFiles,
   "core-live-query": coreLiveQuery,
   "core-values": coreValues,
@@ -98,6 +112,7 @@ export const wireFormats: Readonly<Record<string, Format>> = {
   "rpc-calls": rpcCalls,
   "store-client": storeClient,
   "store-client-values": storeClientValues,
+  "store-failures": storeFailures,
   "transport-frames": transportFrames,
   "typed-machine": typedMachine,
 };

@@ -6,6 +6,12 @@ import {
 } from "../../packages/core/src/index.ts";
 import { createEmbeddedNode } from "../../packages/core/src/node/create-node.ts";
 import type { EmbeddedNodeDependencies } from "../../packages/core/src/options/dependencies.ts";
+import { type AdminClient, connectAdmin } from "../../packages/extensions/store/src/admin.ts";
+import {
+  createStoreNode,
+  type StoreDefinition,
+  type StoreNode,
+} from "../../packages/extensions/store/src/index.ts";
 import type { Transport } from "../../packages/interfaces/src/index.ts";
 import { noopLogger } from "../../packages/internal/common/src/index.ts";
 import { systemScheduler } from "../../packages/internal/system/src/index.ts";
@@ -96,6 +102,28 @@ export async function startNode(
   const node = createEmbeddedNode(options, all);
   await node.start();
   return node;
+}
+
+/** Starts the only member of a store. */
+export async function startStore<Definition extends StoreDefinition>(
+  process: SimulatedProcess,
+  definition: Definition,
+  options: Pick<NodeOptions, "revealErrors"> = {},
+): Promise<StoreNode<Definition>> {
+  const dependencies = { ...getDependencies(process), logger: noopLogger };
+  const node = createStoreNode(definition, { ...getNodeOptions(1, 1), ...options }, dependencies);
+  await node.start();
+  return node;
+}
+
+/** Connects an administrator to the store on node 1. */
+export function connectStoreAdmin(
+  world: World,
+  tap = (transport: Transport) => transport,
+): AdminClient {
+  const process = spawn(world, null);
+  const dependencies = { ...getSystem(process), transport: tap(process.transport) };
+  return connectAdmin({ addresses: ["n1:7000"] }, dependencies);
 }
 
 /** Connects an administrator to node 1. */

@@ -24,7 +24,7 @@ import {
 import { type Table, typedTable } from "./nodes.ts";
 
 /** Starts a node whose snapshots drop the whole log, so that no entry stands in for a pack. */
-function start(process: SimulatedProcess): Promise<Node> {
+export function startWithoutTrailingLog(process: SimulatedProcess): Promise<Node> {
   const options = { ...getNodeOptions(1, 1), trailingEntries: 0 };
   return startNode(process, options, { stateMachine: typedTable.create() });
 }
@@ -66,7 +66,7 @@ export const packedFiles: Format = {
   record: () =>
     simulate(async (world) => {
       const process = spawn(world, 1);
-      const node = await start(process);
+      const node = await startWithoutTrailingLog(process);
       const put = (file: string) => node.files.put(file, encodeText(getContent(file)));
       await node.files.put("large", large);
       await sleep(world, 1_000);
@@ -84,15 +84,15 @@ export const packedFiles: Format = {
     assert.match(findText(files, getContent("logged")).join(), /^[^,]+\.wal$/);
     await simulate(async (world) => {
       const process = spawn(world, 1, files);
-      const node = await start(process);
+      const node = await startWithoutTrailingLog(process);
       await verifyFiles(node);
       await node.snapshot();
-      await verifyFiles(await start(process.restart()));
+      await verifyFiles(await startWithoutTrailingLog(process.restart()));
     });
 
     const withoutPacks = new Map([...files].filter(([path]) => !path.endsWith(".pack")));
     await simulate(async (world) => {
-      const node = await start(spawn(world, 1, withoutPacks));
+      const node = await startWithoutTrailingLog(spawn(world, 1, withoutPacks));
       for (const file of packed)
         await assert.rejects(node.files.open(file), { code: "OCTOPII_CORE_FILE_LOST" });
     });
@@ -102,7 +102,9 @@ export const packedFiles: Format = {
     const [path, copy] = [...files].find(([, bytes]) => bytes.length > large.length) ?? [];
     assert(path && copy, "The copy of the large file is missing.");
     await simulate(async (world) => {
-      const node = await start(spawn(world, 1, new Map(files).set(path, copy.with(0, 0))));
+      const node = await startWithoutTrailingLog(
+        spawn(world, 1, new Map(files).set(path, copy.with(0, 0))),
+      );
       assert.equal(await text(await node.files.open("large", { start: 65_536 })), "6");
     });
   },

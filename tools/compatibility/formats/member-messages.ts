@@ -4,12 +4,17 @@ import { idleMethod } from "../../../packages/core/src/cluster/leadership/busy-l
 import { handoverMethod } from "../../../packages/core/src/cluster/leadership/handover.ts";
 import { pauseMethod } from "../../../packages/core/src/cluster/leadership/leader-pause.ts";
 import { releaseMethod } from "../../../packages/core/src/cluster/leadership/release-leader.ts";
+import { noRoomMethod } from "../../../packages/core/src/files/keeper/log-room.ts";
+import type { NodeStatus } from "../../../packages/core/src/index.ts";
 import {
   revokedCode,
   revokedWhileOpenCode,
   tooManyClientsCode,
 } from "../../../packages/core/src/network/transport/close-codes.ts";
-import { memberReportMethod } from "../../../packages/core/src/node/exchange-reports.ts";
+import {
+  type MemberReport,
+  memberReportMethod,
+} from "../../../packages/core/src/node/exchange-reports.ts";
 import { adminMethod } from "../../../packages/core/src/protocol/admin-request.ts";
 import {
   decodeEnvelope,
@@ -28,9 +33,11 @@ import {
 } from "../../../packages/core/src/protocol/file-methods.ts";
 import {
   barrierMethod,
+  claimOwnBackupMethod,
   forwardMethod,
   leaderMethod,
   serialNumbersMethod,
+  statusMethod,
   versionMethod,
 } from "../../../packages/core/src/protocol/methods.ts";
 import { prependCommit } from "../../../packages/core/src/rpc/forwarded-commit.ts";
@@ -159,6 +166,21 @@ const createHandshake = (message: Handshake) =>
 
 const file = { id: "7-0123456789abcdef", size: 1, checksum: "ab".repeat(32) };
 
+const rareStatus: Partial<NodeStatus> = { versionProblem: "Too old.", isBackupPerNode: true };
+
+const memberReport: MemberReport = {
+  time: {
+    wallTime: 1_700_000_000_000,
+    clusterTime: null,
+    sentAt: 2.5,
+    echo: 1,
+    wantsReply: false,
+  },
+  hashes: { skips: 1, results: [[4, 9, 77]], digests: [[4, 9, 78]], hasMajority: true },
+  settleMs: 3,
+  release,
+};
+
 const caller = {
   name: "ada",
   cluster: "test",
@@ -226,6 +248,21 @@ export const memberMessages: Format = defineSamples({
     { deletedCount: 1, youngCount: 2 },
     collectUploadsMethod.response,
   ),
+  [`${collectUploadsMethod.name} request`]: createSample(false, collectUploadsMethod.request),
+  [`${collectUploadsMethod.name} request that ignores the grace`]: createSample(
+    true,
+    collectUploadsMethod.request,
+  ),
+  [noRoomMethod.name]: createSample(null, noRoomMethod.message),
+  [`${noRoomMethod.name} after a backlog`]: createSample(true, noRoomMethod.message),
+  [claimOwnBackupMethod.name]: createSample(
+    { history: 2, cluster: "test" },
+    claimOwnBackupMethod.response,
+  ),
+  [`${statusMethod.name} with rare fields`]: createSample(
+    rareStatus as NodeStatus,
+    statusMethod.response,
+  ),
   [holdsAllMethod.name]: createSample(9, holdsAllMethod.request),
   [claimsMethod.name]: createSample(["0123456789abcdef"], claimsMethod.response),
   "skip entry": createSample(
@@ -263,19 +300,9 @@ export const memberMessages: Format = defineSamples({
     releaseMethod.response,
   ),
   [diskLowMethod.name]: createSample(true, diskLowMethod.message),
-  [memberReportMethod.name]: createSample(
-    {
-      time: {
-        wallTime: 1_700_000_000_000,
-        clusterTime: null,
-        sentAt: 2.5,
-        echo: 1,
-        wantsReply: false,
-      },
-      hashes: { skips: 1, results: [[4, 9, 77]], digests: [[4, 9, 78]], hasMajority: true },
-      settleMs: 3,
-      release,
-    },
+  [memberReportMethod.name]: createSample(memberReport, memberReportMethod.message),
+  [`${memberReportMethod.name} with perNode`]: createSample<MemberReport>(
+    { ...memberReport, isBackupPerNode: true },
     memberReportMethod.message,
   ),
   [reportMethod.name]: createSample(report, reportMethod.response),

@@ -128,6 +128,7 @@ export const handWrittenTable: Table = {
 };
 
 type Destination = string | BackupDestination;
+type Place = "bucket" | "directory" | "own disk";
 type Rows = [string, unknown][];
 
 const options = getNodeOptions(1, 1);
@@ -135,9 +136,13 @@ const options = getNodeOptions(1, 1);
 export function startTable(
   table: Table,
   process: SimulatedProcess,
-  backup?: Destination,
+  destination?: Destination,
+  perNode = false,
 ): Promise<Node> {
-  const all = { ...options, ...(backup !== undefined && { backup: { destination: backup } }) };
+  const all = {
+    ...options,
+    ...(destination !== undefined && { backup: { destination, perNode } }),
+  };
   return startNode(process, all, { stateMachine: table.create(), continuousBackup });
 }
 
@@ -220,18 +225,21 @@ export const upgradedNode: Format = {
 };
 
 /** A continuous backup, and the directory of the node that owns it. */
-export function defineBackedUpNode(table: Table, place: "bucket" | "directory"): Format {
+export function defineBackedUpNode(table: Table, place: Place): Format {
+  const perNode = place === "own disk";
   /** Loads a fixture. Its backup is packed, because the names are long for a path. */
   function load(world: World, files: Files) {
     const objects = unpackMessages(files);
-    if (place === "directory")
+    if (place !== "bucket")
       return { process: spawn(world, 1, new Map([...files, ...objects])), destination: "/backup" };
     const destination = new MemoryDestination();
     for (const [name, bytes] of objects) destination.objects.set(name, bytes);
     return { process: spawn(world, 1, files), destination };
   }
   async function replay(process: SimulatedProcess, destination: Destination) {
-    await replayBackup({ destination }, "/replayed", { createStateMachine: table.create }, process);
+    const replayOptions = { createStateMachine: table.create };
+    const { node } = await replayBackup({ destination }, "/replayed", replayOptions, process);
+    assert.equal(node, perNode ? 1 : undefined, "The head names another writer.");
     return copyDisk(process).get("replayed");
   }
   return {
@@ -240,7 +248,8 @@ export function defineBackedUpNode(table: Table, place: "bucket" | "directory"):
         const process = spawn(world, 1);
         const bucket = new MemoryDestination();
         await process.fileSystem.makeDirectory("/backup");
-        const node = await startTable(table, process, place === "bucket" ? bucket : "/backup");
+        const destination = place === "bucket" ? bucket : "/backup";
+        const node = await startTable(table, process, destination, perNode);
         await sleep(world, 10_000);
         const names = await writeRows(table, node);
         await node.close();
@@ -261,7 +270,7 @@ export function defineBackedUpNode(table: Table, place: "bucket" | "directory"):
         const { process: recorded, destination } = load(world, files);
         // The recorded incarnation would draw the same nonce as in the fixture.
         const process = recorded.restart();
-        const node = await startTable(table, process, destination);
+        const node = await startTable(table, process, destination, perNode);
         await table.put(node, "continued", 1);
         await sleep(world, 10_000);
         await node.close();

@@ -9,7 +9,11 @@ import {
   formatLine,
 } from "../../../packages/extensions/cli/src/data/export-header.ts";
 import { readHeader, readLines } from "../../../packages/extensions/cli/src/data/read-import.ts";
-import type { Row, StoreDescription } from "../../../packages/extensions/store/src/admin.ts";
+import type {
+  ImportRow,
+  Row,
+  StoreDescription,
+} from "../../../packages/extensions/store/src/admin.ts";
 import {
   createStoreNode,
   defineStore,
@@ -19,7 +23,7 @@ import {
 import { noopLogger } from "../../../packages/internal/common/src/index.ts";
 import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.ts";
 import { writeFiles } from "../../shared/files.ts";
-import { encodeText, type Format } from "../fixture.ts";
+import { encodeText, type Files, type Format } from "../fixture.ts";
 import { richValue } from "../ledger.ts";
 import { assertSame, instant, newValues, plainDate } from "../new-values.ts";
 import { defineDisk, getDependencies, getNodeOptions } from "../simulation.ts";
@@ -83,6 +87,28 @@ export const lmdbValues: Format = {
   },
 };
 
+const exportName = "export.jsonl";
+
+/** Returns the export of one table. */
+export function createExport(store: StoreDescription, name: string, rows: readonly Row[]): Files {
+  const lines = [
+    JSON.stringify({ $export: createExportHeader(store, [name]) }),
+    ...rows.map((row) => formatLine(name, row)),
+    endMark,
+  ];
+  return new Map([[exportName, encodeText(`${lines.join("\n")}\n`)]]);
+}
+
+/** Reads the export among `files` as `octopii data import` does. */
+export async function readExport(files: Files): Promise<{ header: unknown; rows: ImportRow[] }> {
+  using directory = mkdtempDisposableSync(join(tmpdir(), "octopii-fixture-"));
+  writeFiles(directory.path, files);
+  const path = join(directory.path, exportName);
+  const input = { name: exportName, path, format: "jsonl", start: 0, mapping: undefined } as const;
+  const lines = (await Array.fromAsync(readLines(input, 0))).flat();
+  return { header: await readHeader(input), rows: lines.map(({ row }) => row as ImportRow) };
+}
+
 const source = { version: 2, revision: 9, clusterId: 7 };
 const exportedRows: Row[] = [
   { key: ["tuple", 2], value: richValue, expiresAt: 1_700_000_000_000, hasDefaultTtl: true },
@@ -93,22 +119,13 @@ const exportedRows: Row[] = [
 export const storeExport: Format = {
   async record() {
     const store = { name: "calendar", ...source, tables: [] } as unknown as StoreDescription;
-    const lines = [
-      JSON.stringify({ $export: createExportHeader(store, ["events"]) }),
-      ...exportedRows.map((row) => formatLine("events", row)),
-      endMark,
-    ];
-    return new Map([["export.jsonl", encodeText(`${lines.join("\n")}\n`)]]);
+    return createExport(store, "events", exportedRows);
   },
   async verify(files) {
-    using directory = mkdtempDisposableSync(join(tmpdir(), "octopii-fixture-"));
-    writeFiles(directory.path, files);
-    const name = "export.jsonl";
-    const path = join(directory.path, name);
-    const input = { name, path, format: "jsonl", start: 0, mapping: undefined } as const;
-    assert.deepEqual(await readHeader(input), { store: "calendar", ...source });
+    const { header, rows } = await readExport(files);
+    assert.deepEqual(header, { store: "calendar", ...source });
     assertSame(
-      await Array.fromAsync(readLines(input, 0), ({ row }) => row),
+      rows,
       exportedRows.map((row) => ({
         table: "events",
         expiresAt: Infinity,

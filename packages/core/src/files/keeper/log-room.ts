@@ -19,7 +19,7 @@ const maxBacklogWaitMs = 500;
  * Sent every round while the sender has no room for files, and with `true` when its backlog has
  * ended. Octopii 0.1.0 takes that for one more report, and stages its puts for a little longer.
  */
-const noRoomMethod: OneWayMethod<true | null> = defineOneWay(
+export const noRoomMethod: OneWayMethod<true | null> = defineOneWay(
   "octopii.file-no-room",
   cborCodec<true | null>(),
 );
