@@ -51,7 +51,7 @@ async function read(key: string, options: Partial<RecordMapping>): Promise<unkno
   const header = await readCsvHeader(input, mapping);
   await requireTypes(input, mapping, header, { hasSchema: true, samples: [] });
   const rows: unknown[] = [];
-  for (const { row } of (await Array.fromAsync(readLines(input, 0))).flat()) {
+  for await (const { row } of readLines(input, 0)) {
     if (row instanceof Error) throw row;
     rows.push({ key: row.key, value: row.value });
   }

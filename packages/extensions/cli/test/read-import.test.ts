@@ -15,7 +15,7 @@ async function read(text: string | Buffer, types = "", more?: Partial<RecordMapp
   const mapping = { table: "t", key: ["id"], types: types ? parseFieldTypes(types) : [], ...more };
   const input = { ...(await inspectFile(path, path)), name: "input", mapping };
   const rows: unknown[] = [];
-  for (const { number, row } of (await Array.fromAsync(readLines(input, 0))).flat())
+  for await (const { number, row } of readLines(input, 0))
     rows.push(row instanceof Error ? `${number}: ${row.message}` : row.value);
   return rows;
 }

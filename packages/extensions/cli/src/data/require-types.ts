@@ -8,7 +8,7 @@ import { escapeText } from "../terminal/text.ts";
 import type { CsvHeader } from "./csv-header.ts";
 import { mayHaveTags, show } from "./json.ts";
 import { readCsvFields, readCsvRecords } from "./read-csv.ts";
-import { type ImportInput, readLines } from "./read-import.ts";
+import { type ImportInput, readLineGroups } from "./read-import.ts";
 import type { FieldType, RecordMapping } from "./records.ts";
 import { SplitError } from "./split-file.ts";
 
@@ -102,7 +102,7 @@ async function* readRecords(
   header: CsvHeader | undefined,
 ): AsyncGenerator<Record<string, unknown>> {
   if (header === undefined) {
-    for await (const lines of readLines(input, 0)) {
+    for await (const lines of readLineGroups(input, 0)) {
       input.signal?.throwIfAborted();
       for (const { row } of lines)
         if (!(row instanceof Error)) yield row.value as Record<string, unknown>;
