@@ -35,10 +35,13 @@ const orders = {
   plain: { status: "paid", paidAt: Temporal.PlainDate.from("2030-01-10") },
   seven: { status: 7, paidAt: "007" },
   digits: { status: "7", paidAt: 7 },
+  etag: { status: '"v1"', paidAt: Infinity },
+  bare: { status: "v1", paidAt: -Infinity },
   last: { status: "pending" },
 };
 const keys = [10, 100, "10", "100", '["acme', "acme", [10, "a"], ["10", "a"], ["acme", 10]];
 keys.push(["acme", 100], ["acme", "order-1"], ["acme", "order-10"], ["acme", "order-10😀"]);
+keys.push('"#1" fan', "#1");
 
 beforeAll(async () => {
   app = await startApplication(join(directory, "node"), [searched]);
@@ -70,7 +73,12 @@ it.for([
   ["equal", ["paid", `{"$date":"${noon}"}`], "date"],
   ["equal", ["paid", "2030-02-30"], ""],
   ["equal", ["paid", "null"], "unpaid"],
+  ["equal", ["paid", "undefined"], "unpaid"],
   ["equal", ["paid", "TRUE"], "flag"],
+  ["equal", ['"v1"'], "etag bare"],
+  ["equal", ['"v1"', "Infinity"], "etag"],
+  ["gte", ['"v1"', "-Infinity"], "etag bare"],
+  ["gte", ['"v1"'], "bare"],
   ["equal", ["7", "007"], "seven digits"],
   ["equal", ['"7"'], "digits"],
   ["gte", ["paid", "2030-01-10"], "text date after instant plain"],
@@ -87,13 +95,15 @@ it.for([
   ["equal", "10", '10 "10" [10,"a"] ["10","a"]'],
   ["prefix", "10", '10 "10" "100" [10,"a"] ["10","a"]'],
   ["prefix", '"10', '"10" "100" ["10","a"]'],
+  ["prefix", '"#', '"\\"#1\\" fan" #1'],
+  ["prefix", '"#1"', '"\\"#1\\" fan" #1'],
   ["prefix", '["acme","order-10', '["acme","order-10"] ["acme","order-10😀"]'],
   ["prefix", '["acme", "order-10\\u0', '["acme","order-10"] ["acme","order-10😀"]'],
   ["prefix", '["acme","order-10"', '["acme","order-10"]'],
   ["prefix", '["acme",10', '["acme",10]'],
   ["prefix", "[10, ", '[10,"a"]'],
   ["equal", '["acme', '"[\\"acme"'],
-  ["lte", "10", '10 "10" [10,"a"] ["10","a"]'],
+  ["lte", "10", '10 "\\"#1\\" fan" #1 "10" [10,"a"] ["10","a"]'],
   ["gte", '["acme","order-10"]', '["acme","order-10"] ["acme","order-10😀"]'],
 ] as const)("searches keys of mixed types: %s %s", async ([operator, term, found]) => {
   expect(await findKeys({ table: "keys", operator, terms: [term] })).toBe(found);

@@ -1,5 +1,5 @@
 // A key or an indexed field declares no type, and can hold several. A search term therefore stands
-// for every value that it can mean: `42` for a number and a text, but `"42"` only for the text.
+// for every value that it can mean: `42` for a number and a text, but `"42"` only for text.
 
 import { getTemporalType } from "@octopii/common";
 import { missing } from "@octopii/store";
@@ -54,8 +54,8 @@ export function parseTerm(term: string): Meaning[] {
   const declared = /^["{]/.test(trimmed) ? toMeaning(parseJson(trimmed)) : undefined;
   if (declared !== undefined) return [declared];
   const text: Meaning = { type: "text", first: term };
-  if (trimmed === "" || trimmed === "null") return [{ type: "missing", first: missing }, text];
-  if (/^[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i.test(trimmed))
+  if (/^(null|undefined)?$/i.test(trimmed)) return [{ type: "missing", first: missing }, text];
+  if (/^[-+]?((\d+(\.\d*)?|\.\d+)([eE][-+]?\d+)?|Infinity)$/.test(trimmed))
     return [{ type: "number", first: Number(trimmed) }, text];
   if (/^(true|false)$/i.test(trimmed))
     return [text, { type: "boolean", first: trimmed.toLowerCase() === "true" }];

@@ -35,16 +35,28 @@ export function planSearch({ index, terms, operator }: RowQuery): Search {
     : planIndexSearch(terms, operator);
 }
 
+/**
+ * A text's quotes may be JSON, or belong to the stored text, as in an ETag. This lists both texts,
+ * unless their ranges would overlap.
+ */
+function listMeanings(term: string, operator: Operator, parsed = parseTerm(term)): Meaning[] {
+  const [{ first: text, last }] = parsed as [Meaning];
+  if (typeof text !== "string" || text === term || last !== undefined) return parsed;
+  if (operator === "prefix" ? term.startsWith(text) : operator !== "equal") return parsed;
+  const isTermFirst = Buffer.compare(Buffer.from(term), Buffer.from(text)) < 0;
+  return parsed.toSpliced(isTermFirst ? 0 : 1, 0, { type: "text", first: term });
+}
+
 function planIndexSearch(terms: readonly string[], operator: Operator): Search {
   // An index is sorted by its first field first, so only the last term can be a range.
-  const leading = terms.slice(0, -1).map(parseTerm);
-  const last = parseTerm(terms.at(-1) as string).filter(
+  const leading = terms.slice(0, -1).map((term) => listMeanings(term, "equal"));
+  const last = listMeanings(terms.at(-1) as string, operator).filter(
     ({ type }) => type !== "missing" || operator === "equal",
   );
   const count = leading.reduce((product, { length }) => product * length, last.length);
   if (count > maxScans)
     throw new Error(
-      `These terms can mean ${count} combinations of values, but a search covers at most ${maxScans}. Put each text in double quotes, write a date as {"$date": "2030-01-31"}, or clear the later fields.`,
+      `These terms can mean ${count} combinations of values, but a search covers at most ${maxScans}. Write a date as {"$date": "2030-01-31"}, or clear the later fields.`,
     );
   const heads = leading.reduce<unknown[][]>(
     (shorter, meanings) => shorter.flatMap((head) => meanings.map(({ first }) => [...head, first])),
@@ -73,7 +85,7 @@ function planKeySearch(term: string, operator: Operator): Search {
     operator === "prefix" ? parseKeyStart(term) : tuple && { key: tuple, isOpen: false };
   if (start !== undefined && Array.isArray(start.key))
     return planTupleSearch(term, start.key, start.isOpen, operator);
-  const meanings: Meaning[] = start ? [{ type: "text", first: start.key }] : parseTerm(term);
+  const meanings = listMeanings(term, operator, start && [{ type: "text", first: start.key }]);
   const parts = meanings.filter(({ type }) => type === "number" || type === "text");
   if (parts.length === 0) throw new Error("A key is a text, a number, or an array of those.");
   const scans = [
