@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { copyPlain, notPlain } from "../src/data/encoding/copy-plain.ts";
+import { copyAndMeasure, copyPlain, notPlain } from "../src/data/encoding/copy-plain.ts";
 import { decodeValue, encodeValue } from "../src/data/encoding/values.ts";
 
 const aValue = fc.anything({
@@ -24,6 +24,17 @@ describe("copyPlain", () => {
       { numRuns: 2_000 },
     );
     expect(copied).toBeGreaterThan(200);
+  });
+
+  it("measures a copy as no larger than its CBOR, but counts its text and bytes", async () => {
+    await fc.assert(
+      fc.property(aValue, (value) => {
+        const copied = copyAndMeasure(value, Infinity);
+        if (copied) expect(copied.bytes).toBeLessThanOrEqual(encodeValue(value).length);
+      }),
+    );
+    const value = { text: "x".repeat(1_000), bytes: Buffer.alloc(1_000), list: Array(1_000) };
+    expect(copyAndMeasure(value, Infinity)?.bytes).toBeGreaterThan(3_000);
   });
 
   it("shares no object with the value", () => {

@@ -156,7 +156,7 @@ export const getCallSize = (call: Call): number =>
   (call[3] ? 2 * maxJobIdChars : 0) +
   (call[4] ? 2 * call[4].length : 0);
 
-/** Returns an upper bound of the encoded size. */
+/** Returns an upper bound of the encoded size, or an estimate for a copy, which is never sent. */
 export function getSize(result: Result): number {
   const value = isFailure(result) ? result[0] : result;
   // A CBOR number, or the header of a byte string, takes at most 9 bytes.
