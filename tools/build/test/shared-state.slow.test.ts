@@ -112,7 +112,8 @@ const separateState = {
   "machine-common: refInfix": "It is constant.",
   "machine-common: running": "Only the promise hook of the same copy reads it.",
   "machine-common: script": "It is constant.",
-  "machine-common: unchecked": "The copy that protects a handler also restores the built-in objects.",
+  "machine-common: unchecked":
+    "The copy that protects a handler also restores the built-in objects.",
   "system: highest": "Only a worker thread runs that code.",
   "system: lastByte": "Its content is never read.",
   "system: limits": "Each copy caches the same numbers.",

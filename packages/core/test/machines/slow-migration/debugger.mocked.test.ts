@@ -2,7 +2,9 @@ import { startCluster } from "@octopii/test-helpers/simulated-cluster";
 import { expect, it, vi } from "vitest";
 import { defineBank } from "./bank.ts";
 
-vi.mock("../../../../internal/machine-common/src/io/is-debugging.ts", () => ({ isDebugging: () => true }));
+vi.mock("../../../../internal/machine-common/src/io/is-debugging.ts", () => ({
+  isDebugging: () => true,
+}));
 
 it("lets a migration stop at a breakpoint for longer than its limit", async () => {
   const defaultWatchdog: object = { runContained: undefined };
