@@ -34,8 +34,8 @@ export interface RaftNodeOptions extends RaftOptions {
    * Take a snapshot after applying this many entries. Default 100,000; 0 disables it.
    *
    * With fixed thresholds, the cost of snapshots per write would grow with the state. After a
-   * snapshot of 64 MiB or more, this threshold therefore applies only once the log has grown by
-   * that snapshot's size, and `snapshotBytes` once it has grown by a fifth of it.
+   * snapshot of 64 MiB or more, this threshold and `snapshotBytes` therefore apply only once the
+   * log has grown by a fifth of that snapshot's size.
    *
    * To take their snapshots at different times, voters with higher IDs use up to twice this number.
    * `snapshotBytes` limits the disk usage, so they lower that instead, by up to half.

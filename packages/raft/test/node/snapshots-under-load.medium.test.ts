@@ -200,14 +200,11 @@ describe("a follower that cannot store snapshots", () => {
 });
 
 describe("a large state", () => {
-  it.each([
-    ["its size", { snapshotThreshold: 10 }, 66],
-    ["a fifth of its size", { snapshotThreshold: 10, snapshotBytes: 1e6 }, 12],
-  ])("waits for %s in entries before the next snapshot, with %o", async (_, limits, megabytes) => {
+  it("waits for a fifth of its size in entries before the next snapshot", async () => {
     const chunk = new Uint8Array(1024 * 1024);
     let snapshots = 0;
     const group = await Group.open({
-      options: { ...limits, snapshotBytesPerSecond: 0 },
+      options: { snapshotThreshold: 10, snapshotBytesPerSecond: 0 },
       dependencies: (id, { stateMachine, snapshots: storage }) => {
         const discard = async (): Promise<void> => undefined;
         const create = async () => ({ write: discard, commit: discard, abort: discard });
@@ -233,8 +230,7 @@ describe("a large state", () => {
       }
       return snapshots;
     };
-    const counts = [await write(40, 1), await write(megabytes, 1e6), await write(3, 1e6)];
-    expect(counts).toEqual([1, 1, 2]);
+    expect([await write(40, 1), await write(12, 1e6), await write(3, 1e6)]).toEqual([1, 1, 2]);
     await group.close();
   });
 
