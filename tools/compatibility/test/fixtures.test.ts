@@ -45,7 +45,8 @@ it("refuses the commands of a client of 7c2178c4, and names the remedy", async (
 it("has a checksum for each folder, and keeps the folders of earlier releases", () => {
   const commits = Object.keys(checksums);
   expect(readdirSync(fixturesDirectory).sort()).toEqual([...commits, checksumsFile].sort());
-  expect(commits).toEqual(expect.arrayContaining([...distantReleases, "f1af78e2", "9dff9d18"]));
+  const recent = ["f1af78e2", "9dff9d18", "140815ae"];
+  expect(commits).toEqual(expect.arrayContaining([...distantReleases, ...recent]));
 });
 
 it("records a commit once, with its checksum", async () => {
