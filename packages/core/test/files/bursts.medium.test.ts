@@ -8,6 +8,7 @@ const count = (length: number): number[] => Array.from({ length }, (_, at) => at
 // bursts.long.test.ts has every combination.
 it.each<Burst>([
   { count: 1_000, size: 30_000, mbits: 1_000, roundTripMs: 200 },
+  { count: 300, size: 100_000, mbits: 1_000, roundTripMs: 1 },
   { count: 64, size: 300_000, mbits: 100, roundTripMs: 1, caller: "follower" },
   { count: 100, size: 30_000, mbits: 1, roundTripMs: 40 },
   { count: 60, size: 40_000, mbits: 1, roundTripMs: 40, maxClusterVersion: 3 },

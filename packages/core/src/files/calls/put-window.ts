@@ -111,11 +111,12 @@ export class PutWindow {
     };
     this.runningCount++;
     this.#inFlightBytes += bytes;
+    const queuedBytes = this.#inFlightBytes;
     return {
       bytes,
       confirm: () => {
         if (heldBytes === 0) return;
-        this.#resize(bytes, startedAt, isProbe);
+        this.#resize(bytes, queuedBytes, startedAt, isProbe);
         release();
       },
       end: () => {
@@ -125,8 +126,11 @@ export class PutWindow {
     };
   }
 
-  /** @param isProbe - Whether the window was too small to delay the put. */
-  #resize(bytes: number, startedAt: number, isProbe: boolean): void {
+  /**
+   * @param queuedBytes - The bytes in flight when the put began, including its own.
+   * @param isProbe - Whether the window was too small to delay the put.
+   */
+  #resize(bytes: number, queuedBytes: number, startedAt: number, isProbe: boolean): void {
     const { maxPuts, minQueueMs, getMaxBytes } = this.#limits;
     const endedAt = this.#clock.now();
     const elapsedMs = endedAt - startedAt;
@@ -141,7 +145,10 @@ export class PutWindow {
     if (elapsedMs < this.#baseMs + queueMs / 8) gain = Math.max(gain, queueShare);
     const isLimiting = this.#waiters.size > 0 && this.runningCount < maxPuts;
     if (gain > 0 && !isLimiting) return;
-    const wanted = Math.max(this.#windowBytes, bytes) + gain * bytes;
+    const current = Math.max(this.#windowBytes, bytes);
+    // The first puts of a burst are fast because little was ahead of them. Their gains would add up
+    // to more than the link carries, so each may only scale the bytes that it has really seen.
+    const wanted = Math.min(current + gain * bytes, Math.max(current, (1 + gain) * queuedBytes));
     const maxBytes = Math.min(maxWindowBytes, getMaxBytes?.() ?? Infinity);
     this.#windowBytes = Math.max(minWindowBytes, Math.min(wanted, maxBytes));
   }
